@@ -5,6 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -83,4 +85,28 @@ func TestWhatWasReviewedStaysWhileTheHostListsASquashedPullRequest(t *testing.T)
 			})
 		})
 	}
+}
+
+func TestAPlanThatEndsAfterTheMergeLeavesTheReviewedComment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lab := newApprovalLab(t)
+		lab.service = lab.startService(t)
+		lab.expect("b", statusUnapproved)
+		reviewed := lab.stickyComment(7, commentName)
+
+		// The merge is applied while a slow plan is being made, so that plan is not the one that was reviewed.
+		lab.changeAWS(func() {
+			lab.surplus = nil
+			lab.observe = func(c desired.Cluster) (actual.State, error) {
+				lab.closePullRequest(7)
+				time.Sleep(2 * time.Minute)
+				return lab.observeCluster(c)
+			}
+		})
+		advance(10 * time.Minute)
+
+		if got := lab.stickyComment(7, commentName); got != reviewed {
+			t.Errorf("the comment has changed to:\n%s", got)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -42,6 +43,12 @@ func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
 func (s *Service) updateComment(ctx context.Context, result reviewResult) error {
 	body := result.renderComment()
 	if body == result.lastComment || result.impact.alreadyMerged {
+		return nil
+	}
+
+	// The pull request may have been merged while this plan was made. What was reviewed stays.
+	_, isOpen := s.open[result.pr.Number]
+	if !isOpen && strings.Contains(result.lastComment, headMark(result.pr.Head)) {
 		return nil
 	}
 

@@ -118,8 +118,11 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 	}
 
 	start := "At once after the merge."
-	if len(outlook.Waits) > 0 {
-		start = res.describeWaits(outlook)
+	switch {
+	case waitsForRules && plan.start.addsCapacity && !plan.start.isPaused:
+		start = "Worker groups grow at once. " + res.describeWaits("The rest", outlook)
+	case len(outlook.Waits) > 0:
+		start = res.describeWaits("It", outlook)
 	}
 	return []string{
 		start + res.describeClosing(plan, outlook),
@@ -144,8 +147,8 @@ func (res reviewResult) describeInterruption(plan clusterPlan) string {
 }
 
 // describeWaits returns the sentences for an outlook that waits for something.
-func (res reviewResult) describeWaits(outlook rules.Outlook) string {
-	text := "It waits for " + outlook.DescribeWaits() + "."
+func (res reviewResult) describeWaits(subject string, outlook rules.Outlook) string {
+	text := subject + " waits for " + outlook.DescribeWaits() + "."
 
 	// A time that moves with the merge is given as a duration, so that the comment is not edited every minute.
 	switch delay := outlook.Earliest.Sub(res.at); {
@@ -203,7 +206,7 @@ func (res reviewResult) writeWaitingClusters(b *strings.Builder) {
 	for _, name := range names[:min(len(names), maxListed)] {
 		text := "⚠ They may be applied at once after the merge."
 		if outlook := res.impact.mergedRules.Forecast(res.newRequest(name)); len(outlook.Waits) > 0 {
-			text = res.describeWaits(outlook)
+			text = res.describeWaits("It", outlook)
 		}
 		fmt.Fprintf(b, "- %s: %s\n", codeSpan(name), render.EscapeProse(shortenText(text)))
 	}
@@ -247,8 +250,6 @@ func (c startConditions) describeExemption(waitsForRules bool) string {
 		return "⚠ The restore waits too, because it needs other changes of this plan."
 	case c.reverts:
 		return "The revert does not wait for that while the rollout is unfinished."
-	case c.addsCapacity:
-		return "Worker groups grow at once; only the rest waits."
 	}
 	return ""
 }

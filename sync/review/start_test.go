@@ -147,7 +147,7 @@ environments:
 		},
 		"it also adds workers": {
 			start: startConditions{addsCapacity: true},
-			want:  atNight + " Worker groups grow at once; only the rest waits.",
+			want:  "Worker groups grow at once. The rest" + strings.TrimPrefix(atNight, "It"),
 		},
 		"a restore needs no other change": {
 			start: startConditions{restores: true, canRestoreAlone: true},
