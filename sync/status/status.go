@@ -128,7 +128,8 @@ func (s Status) NeedsPerson() bool { return s.Sync == Blocked || s.Sync == Pause
 func (s Status) MainCondition() condition.Condition {
 	lacksAccess := s.Health.WorstFinding().Is(condition.HealthNoAccess) && s.Sync == Synced
 	isUnhealthy := s.Health.NeedsAttention() && len(s.Health.Findings) > 0
-	if isUnhealthy || lacksAccess {
+	isUnobserved := s.Health.WorstFinding().Is(condition.FirstReconcile) && len(s.Conditions) > 0 // the sync reason says why
+	if (isUnhealthy || lacksAccess) && !isUnobserved {
 		return s.Health.WorstFinding()
 	}
 	return s.SyncReason()

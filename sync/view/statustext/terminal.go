@@ -60,11 +60,23 @@ func Reason(s status.Status) string {
 	switch why := s.MainCondition(); {
 	case why.IsSet():
 		parts = append(parts, why.Cause())
+		parts = append(parts, describeHiddenDrift(s, why)...)
 		parts = append(parts, describeMissingService(s, why)...)
 	case len(s.Notices) > 0:
 		parts = append(parts, condition.Join(condition.Fold(s.Notices)).String())
 	}
 	return strings.Join(parts, "; ")
+}
+
+// describeHiddenDrift returns the drift that needs a person, if why is about something else. Such drift delays no change, so every
+// wait comes before it.
+func describeHiddenDrift(s status.Status, why condition.Condition) []string {
+	isDrift := func(c condition.Condition) bool { return c.Code == condition.CodeDriftBlocked }
+	i := slices.IndexFunc(s.Conditions, isDrift)
+	if i < 0 || isDrift(why) {
+		return nil
+	}
+	return []string{"also " + s.Conditions[i].Cause()}
 }
 
 // describeMissingService returns an extra warning if no Quorate service runs for the cluster and why is about something else.
