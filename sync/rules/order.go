@@ -41,9 +41,9 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 						"environment", e.env.Name,
 						"soak", e.env.Soak,
 						"earlier", earlier,
-						"ready", FormatTime(ready),
+						"ready", FormatTime(ready.In(e.env.zone())),
 						"cluster", other.Cluster,
-						"since", FormatTime(other.Healthy),
+						"since", FormatTime(other.Healthy.In(e.env.zone())),
 					),
 				}
 			}

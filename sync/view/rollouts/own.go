@@ -223,5 +223,10 @@ func (r Record) OfOwnChange() Record {
 		r.Reason = own.Reason
 		r.Ended = own.Ended
 	}
+
+	// Workers grow without waiting for the rules, so the own change can end before the rest starts.
+	if !r.IsOpen() && r.Started.After(r.Ended) {
+		r.Started = r.Ended
+	}
 	return r
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -111,4 +112,16 @@ func statusWithChanges(changes []diff.Change) status.Status {
 		s.Reconcile.Change.Render = func() render.Plan { return plan }
 	}
 	return s
+}
+
+func TestAnOwnChangeDoesNotEndBeforeItStarts(t *testing.T) {
+	applied := time.Date(2027, 1, 4, 9, 0, 0, 0, time.UTC)
+	record := Record{
+		Started: applied.Add(time.Hour), // what was also pending has waited for a window
+		Own:     OwnChange{AlsoPending: "a roll", State: Succeeded, Ended: applied},
+	}
+
+	if got := record.OfOwnChange(); !got.Started.Equal(applied) {
+		t.Errorf("it started at %s, and ended at %s", got.Started, got.Ended)
+	}
 }
