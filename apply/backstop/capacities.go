@@ -41,8 +41,8 @@ func (r *Record) observeCapacities(in input.Cluster) {
 		// The cluster autoscaler answers any failed launch by lowering the desired capacity. That is no sign of less demand.
 		details := in.Groups[ref]
 		isUnobserved := in.Groups == nil || details.Err != nil
-		mayHaveFailed := details.LastLaunch().Failure != "" || (isKnown && isUnobserved)
-		if !mayHaveFailed && !hasLateCanary(in, ref) {
+		mayBeCanceled := isKnown && (isUnobserved || hasLateCanary(in, ref)) // an estimate would count the surge too
+		if details.LastLaunch().Failure == "" && !mayBeCanceled {
 			capacity = min(capacity, desired)
 		}
 

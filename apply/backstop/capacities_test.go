@@ -105,6 +105,13 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			details: failed,
 			want:    4,
 		},
+		{
+			name:     "without a record a late canary does not count beside the instance that it replaces",
+			desired:  3,
+			maxSize:  9,
+			trialAge: 10 * time.Minute,
+			want:     3,
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
