@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -147,22 +146,16 @@ func TestCapacityWithinTheBoundsIsNeverDriftAndNeverWritten(t *testing.T) {
 // Wherever the process is killed while it removes the scaling configuration, the next process removes the rest.
 func TestKilledScalingRemovalLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T) {
+	forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 		sim := newSimWithCluster(t, small)
-		for _, fate := range []awssim.Outcome{awssim.DropRequest, awssim.DropResponse} {
-			for at := 1; ; at++ {
-				noCrash.apply(t, sim, withScaling, "scaled")
-				point := crashPoint{at, fate}
-				point.apply(t, sim, small, "small")
-				died := sim.region.MutatingCalls() >= at
-				if left := newOperator(t, sim).scalingConfig(); len(left) > 0 {
-					t.Errorf("%s: scaling configuration was left behind: %v", point, left)
-				}
-				if !died {
-					break
-				}
-			}
+		noCrash.apply(t, sim, withScaling, "scaled")
+
+		point.apply(t, sim, small, "small")
+
+		if left := newOperator(t, sim).scalingConfig(); len(left) > 0 {
+			t.Errorf("scaling configuration was left behind: %v", left)
 		}
+		return sim, inventory(sim.region)
 	})
 }
 
@@ -271,21 +264,15 @@ func TestAlarmsAreKeptUntilPruningIsAllowed(t *testing.T) {
 
 func TestKilledAlarmRemovalLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T) {
+	forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 		sim := newSimWithCluster(t, small)
-		for _, fate := range []awssim.Outcome{awssim.DropRequest, awssim.DropResponse} {
-			for at := 1; ; at++ {
-				noCrash.apply(t, sim, withAlarms, "watched")
-				point := crashPoint{at, fate}
-				point.apply(t, sim, small, "small")
-				died := sim.region.MutatingCalls() >= at
-				if left := newOperator(t, sim).alarms(); len(left) > 0 {
-					t.Errorf("%s: alarms were left behind: %v", point, left)
-				}
-				if !died {
-					break
-				}
-			}
+		noCrash.apply(t, sim, withAlarms, "watched")
+
+		point.apply(t, sim, small, "small")
+
+		if left := newOperator(t, sim).alarms(); len(left) > 0 {
+			t.Errorf("alarms were left behind: %v", left)
 		}
+		return sim, inventory(sim.region)
 	})
 }
