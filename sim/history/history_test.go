@@ -44,11 +44,6 @@ func TestMain(m *testing.M) {
 	os.Unsetenv("AWS_CA_BUNDLE") // the SDK cannot add it to another HTTP client
 	os.Unsetenv("AWS_ENDPOINT_URL")
 
-	// The service writes Git objects and its cache in every reconcile, which is much cheaper in memory.
-	if dir, err := os.MkdirTemp("/dev/shm", "quorate-history-"); err == nil {
-		defer os.RemoveAll(dir)
-		os.Setenv("GOTMPDIR", dir) // for t.TempDir
-	}
 	m.Run()
 }
 

@@ -9,6 +9,8 @@ import (
 	"github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"github.com/quorate/quorate/sim/testprocess"
 )
 
 // A repository is the Git repository that the operators of all clusters share.
@@ -26,8 +28,8 @@ type repository struct {
 func newRepository(w *world) *repository {
 	r := &repository{
 		world:  w,
-		dir:    w.t.TempDir(),
-		remote: filepath.Join(w.t.TempDir(), "clusters"),
+		dir:    testprocess.MemoryDir(w.t),
+		remote: filepath.Join(testprocess.MemoryDir(w.t), "clusters"),
 	}
 
 	created, err := git.PlainInitWithOptions(r.dir, &git.PlainInitOptions{InitOptions: git.InitOptions{DefaultBranch: plumbing.Main}})

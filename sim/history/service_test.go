@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -131,7 +132,7 @@ func (s *service) configure(p *process) sync.Config {
 			FirstRetry:   waitInterval,
 			Rand:         func() float64 { return jitter },
 		},
-		StateDir:       w.t.TempDir(),
+		StateDir:       testprocess.MemoryDir(w.t),
 		StateStore:     "s3://" + stateBucket,
 		HealthInterval: healthInterval,
 		Access: access.Config{Environment: access.Environment{

@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -91,7 +92,7 @@ func newWorld(t *testing.T, kops *cachedKops, clusterNames []string) *world {
 	}
 	w.region = awssim.New(awssim.Config{
 		Clock:        w.clock,
-		Dir:          t.TempDir(),
+		Dir:          testprocess.MemoryDir(t),
 		Boot:         w.boot,
 		Listens:      w.isServing,
 		NoForwarding: true,

@@ -97,6 +97,7 @@ func (n *scenario) runAndScrape(s *scraper, minutes int) {
 // TestClusterIncidentsFireTheExpectedAlerts simulates cluster incidents, and evaluates the alert rules with Prometheus's own code.
 // Exactly the expected alerts must fire.
 func TestClusterIncidentsFireTheExpectedAlerts(t *testing.T) {
+	t.Parallel()
 	testprocess.Require(t, "prometheus/firing")
 	failBootsIn := func(zones ...string) func(awssim.Launch) bool {
 		return func(l awssim.Launch) bool { return !slices.Contains(zones, l.Zone) }
@@ -151,6 +152,7 @@ func TestClusterIncidentsFireTheExpectedAlerts(t *testing.T) {
 
 // TestServiceProblemsFireTheExpectedAlerts covers problems that do not involve a change to the cluster.
 func TestServiceProblemsFireTheExpectedAlerts(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		minute func(s *scraper) // called once a minute for three hours
 		want   []string

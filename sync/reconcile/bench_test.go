@@ -32,6 +32,7 @@ func threeGroups() string {
 // budget keeps fifty clusters that are checked every minute far below AWS's rate limits. Six of the calls read the account and
 // the cluster's state.
 func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
+	t.Parallel()
 	without := strings.Replace(threeGroups(), "  cloudProvider: aws\n", "  cloudProvider: aws\n  nodeTerminationHandler: {enabled: false}\n", 1)
 	for name, c := range map[string]struct {
 		manifest string

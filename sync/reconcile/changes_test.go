@@ -43,6 +43,7 @@ type changeScript struct {
 }
 
 func TestChangesArePlannedAndApplied(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/changes/*.txtar")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found no scripts in testdata/changes: %v", err)

@@ -169,6 +169,7 @@ func (a guardedAction) wantNoAction(n *scenario, situation string, manifests ...
 }
 
 func TestNoActionHappensWithoutAConfirmationThatMatches(t *testing.T) {
+	t.Parallel()
 	for _, a := range guardedActions {
 		t.Run(string(a.action), func(t *testing.T) {
 			t.Parallel()

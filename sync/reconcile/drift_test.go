@@ -20,6 +20,7 @@ import (
 )
 
 func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
+	t.Parallel()
 	if len(driftCases) < 30 {
 		t.Fatalf("got %d drift cases, want at least 30", len(driftCases))
 	}

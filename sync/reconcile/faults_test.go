@@ -16,6 +16,7 @@ import (
 
 // TestFaultsAreRepairedOrReported injects one fault per case, and reconciles every minute.
 func TestFaultsAreRepairedOrReported(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		inject func(*scenario)

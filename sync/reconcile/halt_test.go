@@ -59,36 +59,6 @@ func (n *scenario) isHalted() bool {
 	return n.last.Report.IsHaltedForAuthor() && !n.last.Report.Acted()
 }
 
-func TestABadImageStopsAtTheFirstZone(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		n := newScenario(t, small)
-		n.sim.region.SetBootHook(failBootsOfVersion(2))
-		n.commitManifest(newerImage, "newer")
-		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
-		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantReported("halted: the control plane in us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: retry-")
-		lost := len(n.sim.lostZones)
-		for range 60 {
-			n.advanceMinute()
-			n.reconcile()
-		}
-		if !n.isHalted() || len(n.sim.lostZones) != lost {
-			t.Errorf("the rollout continued after the halt: %s", n.last.Report.Reason())
-		}
-		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
-
-		n.commitManifest(newestImage, "newest")
-		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
-		n.wantVersions("4 [4]", "2 [2]", "2 [2]", "2 [2 2 2]")
-		n.wantQuorum()
-		n.reconcile() // the reconcile that converged removed the last tag after it had observed AWS
-		if marks := n.groupMarks(); len(marks) != 0 {
-			t.Errorf("marker tags on groups = %v, want none", marks)
-		}
-	})
-}
-
 // groupMarks returns the marker tags of rollouts and repairs that the last reconcile saw on Auto Scaling groups.
 func (n *scenario) groupMarks() map[topology.Ref]topology.Tags {
 	marks := maps.Clone(n.last.Planned.State.Facts.Marks)

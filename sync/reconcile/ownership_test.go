@@ -120,6 +120,7 @@ func (d *simulatedDay) wantNoDrift(after string) {
 }
 
 func TestChangesOwnedByOtherActorsAreNotDrift(t *testing.T) {
+	t.Parallel()
 	for _, p := range readOwnershipTable(t) {
 		t.Run(p.activity, func(t *testing.T) {
 			t.Parallel()
@@ -186,6 +187,7 @@ func (d *simulatedDay) scheduleActivities() map[int][]string {
 }
 
 func TestADayOfAutoscalersSpotAndControllersRaisesNoAlarm(t *testing.T) {
+	t.Parallel()
 	for seed := range *days {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -40,6 +40,7 @@ func TestNotReadyWorkerIsDrainedBeforeTermination(t *testing.T) {
 
 // TestReportedDriftStaysUntilItsCorrectionIsConfirmed runs the first two drift cases of each risk.
 func TestReportedDriftStaysUntilItsCorrectionIsConfirmed(t *testing.T) {
+	t.Parallel()
 	tried := map[string]int{}
 	for _, dc := range driftCases {
 		if tried[dc.risk]++; tried[dc.risk] > 2 {

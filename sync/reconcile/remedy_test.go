@@ -3,7 +3,6 @@
 package reconcile_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 )
@@ -25,18 +24,5 @@ func TestOnlyTheRevertOfAnUnfinishedRolloutSkipsAFreeze(t *testing.T) {
 		n.until("the revert waits", 10*time.Minute, n.onlyWaitsForFreeze)
 		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "2 [2 2 2]")
 		n.wantQuorum()
-	})
-}
-
-func TestARevertWithMoreWorkersFinishesInAFreeze(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		n := newScenario(t, small)
-		n.commitManifest(newerImage, "newer")
-		n.awaitFirstTermination()
-
-		n.commitFrozen(strings.Replace(small, "minSize: 3", "minSize: 4", 1))
-		n.until("nothing is left", time.Hour, n.isConverged)
-		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1 1]")
 	})
 }

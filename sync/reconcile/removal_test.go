@@ -94,6 +94,7 @@ func TestScaleDownThatLeavesPodsPendingUncordonsUntilConfirmed(t *testing.T) {
 }
 
 func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
+	t.Parallel()
 	for name, interrupt := range map[string]func(*scenario){
 		"a pause":          func(n *scenario) { n.annotate("paused", "we need these workers") },
 		"a revert":         func(n *scenario) { n.commitManifest(small, "reverted") },
@@ -123,6 +124,7 @@ func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
 }
 
 func TestBlockedPlanUncordonsANodeWhoseDrainIsOverdue(t *testing.T) {
+	t.Parallel()
 	for name, manifest := range map[string]string{"a worker": largerWorkers, "a control-plane node": large} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -95,6 +95,7 @@ func killHalfway(n *scenario) {
 var everyRemovalFault = flag.Bool("every-removal-fault", false, "try each fault with each reason for a removal, instead of a sample")
 
 func TestEveryRemovalFinishesOrStopsAfterOneBatch(t *testing.T) {
+	t.Parallel()
 	faults := []removalFault{
 		{name: "never join", workloadFaults: workloadFaults{neverJoin: true}},
 		{name: "no room", workloadFaults: workloadFaults{noRoom: true}},

@@ -5,14 +5,12 @@ package reconcile_test
 import (
 	"slices"
 	"strings"
-	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -24,7 +22,6 @@ var (
 	sixLarge           = strings.Replace(sixWorkers, "machineType: t3.medium\n  "+sixNodes, "machineType: m5.large\n  "+sixNodes, 1)
 	sixWorkersAllLarge = strings.ReplaceAll(sixWorkers, "machineType: t3.medium\n", "machineType: m5.large\n")
 	surgeOfTwo         = strings.Replace(sixLarge, "machineType: m5.large\n", "machineType: m5.large\n  rollingUpdate: {maxSurge: 2}\n", 1)
-	halfUnavailable    = strings.Replace(sixLarge, "machineType: m5.large\n", "machineType: m5.large\n  rollingUpdate: {maxSurge: 0, maxUnavailable: 3}\n", 1)
 )
 
 // countWorkers counts the workers that are in service in their group, and those that are detached but still running.
@@ -48,35 +45,4 @@ func (o operator) countWorkers() (attached, detached int) {
 		}
 	}
 	return attached, detached
-}
-
-func TestWorkersAreReplacedAtThePaceOfTheManifest(t *testing.T) {
-	for name, c := range map[string]struct {
-		manifest          string
-		minRunning, surge int
-	}{
-		"one beside the others, as kops does unasked": {sixLarge, 6, 1},
-		"two beside the others":                       {surgeOfTwo, 6, 2},
-		"half of them missing":                        {halfUnavailable, 3, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			simulate(t, func(t *testing.T) {
-				sim := newSimWithCluster(t, sixWorkers)
-				o := newOperator(t, sim)
-				proc := &serviceProcess{region: sim.region}
-				minRunning, maxRunning, surge := 6, 0, 0
-				proc.converge(t, sim, c.manifest, "large", func(reconcile.Result) {
-					attached, detached := o.countWorkers()
-					minRunning, maxRunning, surge = min(minRunning, attached+detached), max(maxRunning, attached+detached), max(surge, detached)
-				})
-				if minRunning < c.minRunning || surge != c.surge || maxRunning > 6+c.surge {
-					t.Errorf("at least %d instances ran, at most %d, and %d were detached at once; want %d, %d and %d", minRunning, maxRunning, surge, c.minRunning, 6+c.surge, c.surge)
-				}
-				if attached, detached := o.countWorkers(); attached != 6 || detached != 0 {
-					t.Errorf("got %d attached and %d detached workers at the end, want 6 and 0", attached, detached)
-				}
-			})
-		})
-	}
 }

@@ -76,6 +76,7 @@ func TestOldWorkerIsNotTerminatedOnlyForAMissingNode(t *testing.T) {
 }
 
 func TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ nodeless, noKubernetes, pending, impaired, terminated bool }{
 		"Kubernetes alone":                         {nodeless: true},
 		"Kubernetes and EC2":                       {nodeless: true, impaired: true, terminated: true},

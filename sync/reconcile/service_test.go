@@ -17,6 +17,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -53,7 +54,7 @@ type repository struct {
 
 func newRepository(t testing.TB) *repository {
 	t.Helper()
-	dir := t.TempDir()
+	dir := testprocess.MemoryDir(t)
 	repo, err := git.PlainInitWithOptions(dir, &git.PlainInitOptions{InitOptions: git.InitOptions{DefaultBranch: plumbing.Main}})
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +138,7 @@ func startService(t testing.TB, repo *repository, cfg sync.Config) *steppedServi
 		polled:  make(chan struct{}, 1),
 	}
 	cfg.Repository.Git = gitrepo.Config{URL: repo.dir}
-	cfg.StateDir = t.TempDir()
+	cfg.StateDir = testprocess.MemoryDir(t)
 	cfg.Log = slog.New(slog.NewTextHandler(&s.halts, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	cfg.Schedule.Poll = never  // each step polls
 	cfg.HealthInterval = never // a probe would use up a fault that is meant for the next reconcile

@@ -47,6 +47,7 @@ func (o operator) workersByZone() map[string]int {
 
 // No commit may cause Auto Scaling itself to terminate workers: it would terminate several at once, without draining them.
 func TestWorkersAreRemovedAtThePaceOfTheirGroup(t *testing.T) {
+	t.Parallel()
 	at := strings.LastIndex(sixWorkers, "---\n")
 	group := func(old, by string) string { return sixWorkers[:at] + strings.Replace(sixWorkers[at:], old, by, 1) }
 	twoZones := group("  - us-east-1c\n", "")

@@ -28,6 +28,7 @@ var private = strings.Replace(strings.ReplaceAll(small, "    type: Public\n    z
 // TestStaleReadsCreateNothingTwice creates clusters in accounts with stale reads and several [awssim.Traits]. Meanwhile responses
 // get lost, the process is killed in the middle of reconciles, and the commit changes.
 func TestStaleReadsCreateNothingTwice(t *testing.T) {
+	t.Parallel()
 	for seed := 1; seed <= *staleSeeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

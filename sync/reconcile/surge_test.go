@@ -63,6 +63,7 @@ func (n *scenario) wantNoTraceOfSurge(low, desired, high int32) {
 }
 
 func TestARaisedGroupReturnsToItsSizes(t *testing.T) {
+	t.Parallel()
 	failLaunches := func(n *scenario) {
 		n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome {
 			if l.Version == 2 {
@@ -140,6 +141,7 @@ func withWorkers(manifest string, size int) string {
 }
 
 func TestAnInterruptedSurgeLeavesNoRaisedSize(t *testing.T) {
+	t.Parallel()
 	// The writes of a surge: record it, raise the sizes, terminate the last instance, restore maxSize, remove the record.
 	const writes = 5
 

@@ -42,6 +42,7 @@ func (n *scenario) wantFullGroup(replaced int) {
 }
 
 func TestADetachedWorkerReturnsToItsGroup(t *testing.T) {
+	t.Parallel()
 	failLaunches := func(n *scenario) {
 		n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome {
 			if l.Version == 2 {
@@ -89,6 +90,7 @@ func TestADetachedWorkerReturnsToItsGroup(t *testing.T) {
 }
 
 func TestAnInterruptedSwapIsFinished(t *testing.T) {
+	t.Parallel()
 	// The writes of a swap: record it, lower minSize, terminate, attach, restore minSize, untag the instance, remove the record.
 	const writes = 7
 

@@ -137,6 +137,7 @@ func topologies(t *testing.T) map[string]string {
 // TestAfterItsEndAClusterLeavesOnlySnapshots creates and deletes every topology in the repository. Shared
 // resources must be unchanged, except for subnet tags, which kops also leaves behind.
 func TestAfterItsEndAClusterLeavesOnlySnapshots(t *testing.T) {
+	t.Parallel()
 	for name, manifest := range topologies(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

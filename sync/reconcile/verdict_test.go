@@ -83,6 +83,7 @@ func (n *scenario) setUnreachableZones(zones ...string) {
 
 // TestUnreachableControlPlaneNodeIsNotTerminated keeps a control-plane node unreachable for far longer than it has to recover.
 func TestUnreachableControlPlaneNodeIsNotTerminated(t *testing.T) {
+	t.Parallel()
 	behindDNS := strings.Replace(small, "  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "  api: {dns: {}}\n", 1)
 	for _, c := range []struct {
 		name         string
