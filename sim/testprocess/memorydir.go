@@ -9,7 +9,7 @@ import (
 // in every reconcile, which is much cheaper there. Keep it small: a container has 64 MiB by default.
 func MemoryDir(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "quorate-test-")
+	dir, err := os.MkdirTemp("/dev/shm", "quorate-test-") //nolint:usetesting // t.TempDir cannot choose the file system
 	if err != nil {
 		return t.TempDir()
 	}
