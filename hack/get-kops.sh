@@ -43,5 +43,5 @@ if [ "$(uname)" = Linux ] && { copy_from_path || download_release; }; then
 	exit
 fi
 
-echo "compiling kops $version; with an empty build cache this takes about 10 minutes on 2 cores"
+echo "compiling kops $version; with an empty build cache this takes 4 to 10 minutes on 2 cores"
 "$hack/build-kops.sh" "$output"
