@@ -234,6 +234,24 @@ func TestProtectedInstancesSurviveScaleIn(t *testing.T) {
 	}
 }
 
+func TestAPendingInstanceCannotBeProtected(t *testing.T) {
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 2)
+	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), DesiredCapacity: aws.Int32(2)})
+	f.clock.Advance(scalingInterval)
+
+	protect := &asg.SetInstanceProtectionInput{AutoScalingGroupName: new("nodes"), ProtectedFromScaleIn: new(true)}
+	for _, i := range f.describe(t, "nodes").Instances {
+		protect.InstanceIds = append(protect.InstanceIds, *i.InstanceId)
+	}
+	if _, err := f.asg.SetInstanceProtection(t.Context(), protect); err == nil {
+		t.Error("a pending instance was protected")
+	}
+
+	f.clock.Advance(time.Minute)
+	call(f.asg.SetInstanceProtection(t.Context(), protect)).must(t)
+}
+
 func TestTerminatedInstanceIsReplacedFromThePinnedVersion(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "master-a", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })

@@ -336,9 +336,18 @@ type setInstanceProtectionInput struct {
 func (w *world) setInstanceProtection(in setInstanceProtectionInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
 		list, err := g.instancesByID(in.InstanceIds)
+		if err != nil {
+			return err
+		}
+		for _, i := range list {
+			if i.Warm || (i.State != "InService" && i.State != "Standby") {
+				return invalidScaling("The instance %s is not in InService or EnteringStandby or Standby.", i.ID)
+			}
+		}
+
 		for _, i := range list {
 			i.Protected = in.ProtectedFromScaleIn
 		}
-		return err
+		return nil
 	})
 }

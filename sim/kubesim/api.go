@@ -218,6 +218,12 @@ var handlers = map[string]handler{
 	"DELETE /api/v1/namespaces/{namespace}/pods/{name}":        (*Cluster).deletePod,
 	"POST /api/v1/namespaces/{namespace}/pods/{name}/eviction": (*Cluster).evictPod,
 
+	"GET /api/v1/services":                                  (*Cluster).listServices,
+	"GET /api/v1/namespaces/{namespace}/services":           (*Cluster).listServices,
+	"POST /api/v1/namespaces/{namespace}/services":          (*Cluster).createService,
+	"GET /api/v1/namespaces/{namespace}/services/{name}":    (*Cluster).getService,
+	"DELETE /api/v1/namespaces/{namespace}/services/{name}": (*Cluster).deleteService,
+
 	"GET /apis/apps/v1/statefulsets":                                 (*Cluster).listStatefulSets,
 	"GET /apis/apps/v1/daemonsets":                                   (*Cluster).listDaemonSets,
 	"GET /apis/apps/v1/deployments":                                  (*Cluster).listDeployments,

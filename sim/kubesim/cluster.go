@@ -67,6 +67,7 @@ type Cluster struct {
 	// By NAMESPACE/NAME.
 	deployments map[string]*appsv1.Deployment
 	budgets     map[string]policyv1.PodDisruptionBudget
+	services    map[string]corev1.Service
 	// appliedSets are the DaemonSets of [Cluster.ApplyDaemonSet].
 	appliedSets map[string]daemonSet
 
@@ -94,6 +95,7 @@ func New(config Config) *Cluster {
 		unsent:      map[string]runtime.Object{},
 		deployments: map[string]*appsv1.Deployment{},
 		budgets:     map[string]policyv1.PodDisruptionBudget{},
+		services:    map[string]corev1.Service{},
 		appliedSets: map[string]daemonSet{},
 		addons:      map[string]*installedAddon{},
 	}

@@ -117,6 +117,22 @@ func (c *Cluster) UpdateNode(name string, change func(*corev1.Node)) {
 	}
 }
 
+// SetVolumes sets the IDs of the EBS volumes that a Node's status reports as attached and in use.
+func (c *Cluster) SetVolumes(name string, ids ...string) {
+	var attached []corev1.AttachedVolume
+	var inUse []corev1.UniqueVolumeName
+	for _, id := range ids {
+		volume := corev1.UniqueVolumeName("kubernetes.io/csi/ebs.csi.aws.com^" + id)
+		attached = append(attached, corev1.AttachedVolume{Name: volume})
+		inUse = append(inUse, volume)
+	}
+
+	c.UpdateNode(name, func(node *corev1.Node) {
+		node.Status.VolumesAttached = attached
+		node.Status.VolumesInUse = inUse
+	})
+}
+
 // DeleteNode deletes a Node and its pods. [Node.Register] creates it again.
 func (c *Cluster) DeleteNode(name string) {
 	c.lock()
