@@ -19,6 +19,7 @@ type KubernetesAPI interface {
 	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
 	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
 	Replicas(ctx context.Context) (map[string]int, error)
+	LocalServices(ctx context.Context) ([]kube.Service, error)
 	InstalledAddons(ctx context.Context) (map[string]string, error)
 }
 
@@ -65,6 +66,10 @@ type Kubernetes struct {
 	// Workloads are the controllers of the system-critical pods.
 	Workloads    []kube.Workload
 	WorkloadsErr error
+
+	// LocalServices are the Services with externalTrafficPolicy: Local.
+	LocalServices    []kube.Service
+	LocalServicesErr error
 
 	// Addons has the manifest hashes of the addons that kops has installed, by name.
 	Addons    map[string]string

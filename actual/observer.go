@@ -20,9 +20,8 @@ type Observation struct {
 	Kubernetes      Kubernetes
 	// Groups has the control-plane groups, and each other group that has marks or lacks a ready instance.
 	Groups map[topology.Ref]GroupDetails
-	// WorkerTargets has the load balancers of the worker groups. WorkerTargetErrs says why any of them is missing from it.
-	WorkerTargets    Targets
-	WorkerTargetErrs map[topology.Ref]error
+	// Balancers are those that may have workers as targets.
+	Balancers []Balancer
 }
 
 // An Observer reads the running cluster. The reconcile, the probe, quorate check and the quorum gate all use it.
@@ -60,7 +59,7 @@ type Request struct {
 	EvictedFrom []string
 	// AllPods also reads the pods of other namespaces, and Addons the addons that kops has installed. Rollouts need both.
 	AllPods, Addons bool
-	// Rollout reads [Observation.WorkerTargets], and with AllPods also [Kubernetes.Replicas].
+	// Rollout reads [Observation.Balancers], and with AllPods also [Kubernetes.Replicas] and [Kubernetes.LocalServices].
 	Rollout bool
 
 	// Recent may be a control plane that was read for the same Want. It is reused unless it is stale.
@@ -85,37 +84,16 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 		seen.Groups = o.readGroups(ctx, req, *seen.ControlPlane, nodes)
 	}
 	if req.Rollout {
-		seen.WorkerTargets, seen.WorkerTargetErrs = o.readWorkerTargets(ctx, req.State)
+		seen.Balancers = o.AWS.WorkerBalancers(ctx, req.State)
 	}
 
 	reading.Wait()
+	if len(seen.Balancers) > 0 && req.AllPods && nodes.AreKnown() {
+		seen.Kubernetes.LocalServices, seen.Kubernetes.LocalServicesErr = o.Kubernetes.LocalServices(ctx)
+	}
+
 	seen.At = o.Now()
 	return seen
-}
-
-// readWorkerTargets reads the load balancers of the worker groups one by one, so that one which fails hides no other.
-func (o Observer) readWorkerTargets(ctx context.Context, state State) (Targets, map[topology.Ref]error) {
-	targets := Targets{}
-	errs := map[topology.Ref]error{}
-	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
-		if group.Role != topology.Worker {
-			continue
-		}
-
-		for _, ref := range group.Balancers() {
-			if targets[ref] != nil {
-				continue
-			}
-
-			read, err := o.AWS.Targets(ctx, []topology.Ref{ref}, state.Bindings)
-			if err != nil {
-				errs[ref] = err
-				continue
-			}
-			targets[ref] = read[ref]
-		}
-	}
-	return targets, errs
 }
 
 // Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. It makes no request to AWS. Of req,

@@ -13,7 +13,7 @@ type Reader interface {
 	Group(ctx context.Context, name string) (Group, error)
 	LastLaunch(ctx context.Context, group string) (Launch, error)
 	Targets(ctx context.Context, balancers []topology.Ref, ids topology.Bindings) (Targets, error)
-	ServiceTargets(ctx context.Context, state State) (Targets, error)
+	WorkerBalancers(ctx context.Context, state State) []Balancer
 	StatusChecks(ctx context.Context, instances ...string) map[string]StatusCheck
 	DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error)
 	ListAPIServers(ctx context.Context) ([]topology.Instance, error)

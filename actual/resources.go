@@ -34,7 +34,11 @@ type Group struct {
 }
 
 // A GroupInstance is an instance with its Auto Scaling lifecycle state and health status.
-type GroupInstance struct{ ID, Lifecycle, Health string }
+type GroupInstance struct {
+	ID, Lifecycle, Health string
+	// Protected is set for an instance with scale-in protection.
+	Protected bool
+}
 
 // ActiveInstances returns the group's instances, except those that it is terminating or detaching.
 func (g Group) ActiveInstances() []GroupInstance {

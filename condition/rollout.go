@@ -316,6 +316,28 @@ var (
 var (
 	CodePaceWaits = defineCode("PaceWaits", "As many nodes are being replaced or removed as the settings allow.")
 
+	NodesNeeded = CodePaceWaits.define("NodesNeeded", message{
+		actor: Service,
+		text:  "instance {instance} stays in service, because {group} needs {needed} Ready, schedulable nodes and would have {left}{others}",
+		explanation: "A worker leaves only if its group keeps its size less maxUnavailable. A node that is cordoned, or that an autoscaler " +
+			"is removing, does not count.",
+	})
+
+	TargetsNeeded = CodePaceWaits.define("TargetsNeeded", message{
+		actor:  Service,
+		text:   "instance {instance} stays in service, because load balancer {balancer} {why}",
+		remedy: "if that lasts, repair the other targets, revert the change, or set quorate.dev/ignore-health: {id}",
+		explanation: "A healthy target leaves only if its load balancer keeps as many as it has had during the change, less maxUnavailable. " +
+			"If only the nodes with certain pods are healthy, as with externalTrafficPolicy: Local, they leave one at a time.",
+	})
+
+	ZonesUnbalanced = CodePaceWaits.define("ZonesUnbalanced", message{
+		actor: Service,
+		text:  "instance {instance} stays until {other} has scale-in protection, because Auto Scaling would end that to balance the zones",
+		explanation: "Auto Scaling does not drain the instance that it terminates. Quorate protects the instances of a group while it " +
+			"has more than its size.",
+	})
+
 	PaceWaits = CodePaceWaits.define("PaceWaits", message{
 		actor:       Service,
 		text:        "{working} of {desired} instances are ready, and {missing} may be unavailable, so the next drain waits for one more",

@@ -116,6 +116,7 @@ func GroupOf(found asgtypes.AutoScalingGroup) actual.Group {
 			ID:        aws.ToString(instance.InstanceId),
 			Lifecycle: string(instance.LifecycleState),
 			Health:    aws.ToString(instance.HealthStatus),
+			Protected: aws.ToBool(instance.ProtectedFromScaleIn),
 		})
 	}
 	return group

@@ -3,6 +3,7 @@ package discovery
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -32,18 +33,31 @@ func (r AWSReader) Targets(ctx context.Context, refs []topology.Ref, ids topolog
 
 // ReadTargetHealth returns the state of each instance in a target group, by instance ID.
 func ReadTargetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient, arn string) (map[string]actual.TargetState, error) {
+	states, _, err := readTargetGroup(ctx, api, arn)
+	return states, err
+}
+
+// readTargetGroup also returns the ports of the targets.
+func readTargetGroup(
+	ctx context.Context,
+	api elb.DescribeTargetHealthAPIClient,
+	arn string,
+) (states map[string]actual.TargetState, ports []int, _ error) {
 	out, err := api.DescribeTargetHealth(ctx, &elb.DescribeTargetHealthInput{TargetGroupArn: &arn})
 	if err != nil {
-		return nil, fmt.Errorf("read the target health of %s: %w", arn, err)
+		return nil, nil, fmt.Errorf("read the target health of %s: %w", arn, err)
 	}
 
-	byInstance := map[string]actual.TargetState{}
+	states = map[string]actual.TargetState{}
 	for _, description := range out.TargetHealthDescriptions {
 		if description.Target != nil && description.TargetHealth != nil {
-			byInstance[aws.ToString(description.Target.Id)] = actual.TargetState(description.TargetHealth.State)
+			states[aws.ToString(description.Target.Id)] = actual.TargetState(description.TargetHealth.State)
+			ports = append(ports, int(aws.ToInt32(description.Target.Port)))
 		}
 	}
-	return byInstance, nil
+
+	slices.Sort(ports)
+	return states, slices.Compact(ports), nil
 }
 
 // classicDraining is the description of an instance whose connections are being drained. There is no state for this: the

@@ -19,6 +19,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -37,6 +38,8 @@ type Record struct {
 	Progress     Progress                     `json:"progress,omitzero"`
 	// Capacities has the number of workers that each group in a rollout must keep.
 	Capacities map[topology.Ref]int `json:"capacities,omitempty"`
+	// Owed is all that the worker gate needs of the past. No commit resets it.
+	Owed availability.Owed `json:"owed,omitempty"`
 }
 
 // Observe updates the record with the observation and the plan of a reconcile.
@@ -54,6 +57,11 @@ func (r *Record) Observe(in Input) {
 		}
 	}
 
+	// A commit that waits for a freeze has taken no node out yet.
+	if in.Mode.AppliesPlan() || len(r.Owed) > 0 {
+		r.Owed = availability.UpdateOwed(r.Owed, availability.Observe(in.Cluster))
+	}
+
 	r.observeCapacities(in.Cluster)
 	r.observeProgress(in)
 }
@@ -67,6 +75,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 		Stopped:       map[topology.Ref]condition.Condition{},
 		Groups:        map[topology.Ref]input.GroupLimits{},
 		Stalled:       r.Progress.isStalled(in),
+		Owed:          r.Owed,
 		DrainAdvanced: r.Progress.listDrainAdvances(),
 	}
 

@@ -15,6 +15,8 @@ type Limits struct {
 	Groups  map[topology.Ref]GroupLimits
 	// Stalled is set if the work has made no progress in time. What is out of service for a step that waits is then given back.
 	Stalled bool
+	// Owed has the most healthy targets that each load balancer has had since the work began.
+	Owed map[topology.Ref]int
 	// DrainAdvanced has, by instance ID, how long after the start of its drain a pod last left the node.
 	DrainAdvanced map[string]time.Duration
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
@@ -47,10 +47,8 @@ type removal struct {
 	// rereadAt is when the group was last read again; see [removal.permitRemoval].
 	rereadAt time.Time
 
-	// serviceTargets are read once, for the first worker that is drained.
-	readServiceTargets sync.Once
-	serviceTargets     actual.Targets
-	serviceTargetsErr  error
+	// leaving has the workers that the gate has let go in this reconcile.
+	leaving []string
 
 	acted bool
 	waits []condition.Condition
@@ -189,7 +187,7 @@ func (r *removal) runTasks(ctx context.Context, tasks []task) error {
 		case !next.progress.IsDrained():
 			r.recordAction(r.describeDrain(next.worker))
 		default:
-			if wait := r.awaitDeparture(ctx, next.worker); wait.IsSet() {
+			if wait := r.awaitDeparture(next.worker); wait.IsSet() {
 				r.recordAction(wait)
 				continue
 			}
@@ -271,6 +269,11 @@ func (r *removal) admitAction(ctx context.Context, w worker, verb pace.Verb, che
 	if verb == pace.Surge {
 		return verb, nil // no pod is evicted yet
 	}
+
+	if wait := availability.Allow(availability.Observe(r.in), r.in.Limits.Owed, append(r.leaving, w.ID)); wait.IsSet() && !wait.Is(condition.ZonesUnbalanced) {
+		return "", condition.WaitIdle(wait)
+	}
+	r.leaving = append(r.leaving, w.ID)
 
 	if wait := askEvictions(r.cfg.Recorder, func(e *rollout.Evictions) condition.Condition { return e.ClaimBudget(w.ID) }); wait.IsSet() {
 		r.budgetWanted.Store(true)

@@ -26,10 +26,6 @@ type Baseline struct {
 	//	WORKLOAD@GROUP      its pods on all nodes of that Auto Scaling group were failing; same restriction
 	//	check/NAME          the check was failing
 	Failing map[string]int `json:"failing,omitempty"`
-	// Balancers has, by worker group, the load balancers in which all of its Ready nodes were healthy.
-	Balancers map[topology.Ref][]topology.Ref `json:"balancers,omitempty"`
-	// UnreadBalancers has the load balancers whose target health AWS has not returned yet.
-	UnreadBalancers []topology.Ref `json:"unreadBalancers,omitempty"`
 }
 
 func newBaseline(instances []topology.Instance, groups []trackedGroup) Baseline {

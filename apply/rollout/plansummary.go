@@ -98,8 +98,6 @@ type trackedGroup struct {
 	Trial groupstatus.Trial
 	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
-	// Balancers are its target groups and Classic load balancers.
-	Balancers []topology.Ref
 
 	// Changes is set if the plan changes the group.
 	Changes bool
@@ -147,7 +145,6 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 		Limit:             settings.RecoveryLimit(),
 		Trial:             in.Statuses[ref].Trial,
 		Parallel:          settings.ParallelGroups,
-		Balancers:         current.Balancers(),
 		Changes:           change.Effect != diff.None,
 		ReplacesInstances: drainsNodes && slices.ContainsFunc(change.Old, isReplaced),
 		RolloutStarted:    marks.RolledFrom.IsSet(),

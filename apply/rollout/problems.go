@@ -23,10 +23,8 @@ func compareWithBaseline(v *view, record *Record, ledger *eviction.Ledger) *comp
 	c := &comparison{view: v, record: record, problems: map[string]Problem{}}
 	if !record.Baseline.Observed {
 		record.Baseline.recordFailures(v.cluster(), v.checks.Results)
-		record.Baseline.UnreadBalancers = listBalancers(v.plan)
 		ledger.TakeBaseline()
 	}
-	c.recordBalancers()
 
 	failures := slices.DeleteFunc(health.Validate(c.cluster()), func(failure health.Failure) bool {
 		ignored := c.isIgnored(failure.Instance.ID) || c.isIgnored(failure.Pod.Workload)

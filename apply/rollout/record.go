@@ -78,6 +78,8 @@ type Problem struct {
 	Unknown bool `json:"unknown,omitempty"`
 	// Starting is set for a node or pod that has not crashed, and may only need time.
 	Starting bool `json:"starting,omitempty"`
+	// Target is set for a node that works, and only is no healthy target of a load balancer.
+	Target bool `json:"target,omitempty"`
 	// OnSchedule is set for an evicted workload whose missing pods are all [kube.Pod.Starting].
 	OnSchedule bool `json:"-"`
 }
@@ -110,7 +112,6 @@ func (c Cause) Exists() bool { return c.Text != "" }
 
 // initMaps allocates the maps that are nil after decoding, because JSON omits empty ones.
 func (r *Record) initMaps() {
-	initMap(&r.Baseline.Balancers)
 	initMap(&r.Validated)
 	initMap(&r.Watches)
 	initMap(&r.Workloads)

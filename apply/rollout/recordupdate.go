@@ -114,7 +114,13 @@ func (r *Record) updateWatches(v *view, problems map[string]Problem) {
 		if watch == nil || watch.Problem.Unknown != problem.Unknown { // the time in which it was unknown does not count against it
 			watch = &Watch{Since: v.in.At}
 		}
-		watch.Successes = 0
+
+		// A target needs minutes to become healthy. Its node proves itself meanwhile, and then lacks only one success.
+		if problem.Target && r.awaitsValidation(v, id) {
+			watch.Successes = min(watch.Successes+weighObservation(v.in), requiredSuccesses-1)
+		} else {
+			watch.Successes = 0
+		}
 		watch.Problem = problem
 		r.Watches[id] = watch
 	}

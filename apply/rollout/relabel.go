@@ -118,7 +118,7 @@ func relabelInstances(in Input, state *State, change diff.Change) action.Decisio
 	if len(rollout.tagged) > 0 {
 		return decision.Then(labelNodes(in, rollout.tagged)).ThenWait(progress)
 	}
-	if rollout.isWatching(in.At, len(state.Record.Baseline.Balancers[change.Ref]) > 0) {
+	if rollout.isWatching(in.At, state.seen.hasBalancers(change.Ref)) {
 		return decision.ThenWait(progress)
 	}
 	if reset := listResetNodes(in, rollout.labeled); len(reset) > 0 {

@@ -16,11 +16,10 @@ import (
 // Prefixes of the keys under which the health of checks, addons, evicted pods and relabeled nodes is tracked. Instances and
 // workloads have none.
 const (
-	checkPrefix    = "check/"
-	addonPrefix    = "addon/"
-	balancerPrefix = "load-balancer/"
-	evictedPrefix  = "evicted/"
-	labelsPrefix   = "labels/"
+	checkPrefix   = "check/"
+	addonPrefix   = "addon/"
+	evictedPrefix = "evicted/"
+	labelsPrefix  = "labels/"
 )
 
 // isInstance reports whether a subject is an instance ID. All other subjects contain a slash.

@@ -89,15 +89,6 @@ func (s *State) ExplainWait(group topology.Ref, wait condition.Condition) condit
 	case why.IsSet():
 		return wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
 	}
-
-	// Nothing that the rollout does returns such a node to service.
-	cordoned := s.seen.subjects.list(func(each subject) bool {
-		isNew := each.group == group && !s.seen.plan.old[each.id]
-		return isNew && s.seen.isIdle(each.id) && s.seen.node(each.id).IsCordonedByOthers()
-	})
-	if len(cordoned) > 0 {
-		return wait.Suffix(": someone has cordoned the new node " + s.seen.node(cordoned[0].id).Name + ", which counts once it is uncordoned")
-	}
 	return wait
 }
 

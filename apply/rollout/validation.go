@@ -27,7 +27,7 @@ func (a *assessment) listMachines() map[string]groupstatus.Machine {
 		machines[id] = groupstatus.Machine{
 			IsUnvalidated:  !a.record.IsValidated(id),
 			IsValidating:   !a.record.IsValidated(id) && watch.Successes > 0,
-			IsIdle:         a.isIdle(id),
+			IsIdle:         a.node(id).IsCordonedByOthers(),
 			IsWatched:      watch != nil,
 			RunsFailingPod: slices.ContainsFunc(a.ledger.PodsOn(a.node(id).Name), (*kube.Pod).IsCrashing),
 		}

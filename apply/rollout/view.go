@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
@@ -18,12 +19,14 @@ type view struct {
 	checks Checks
 	// instances has the cluster's member instances, by ID.
 	instances map[string]topology.Instance
+	// workers is the observation as the worker gate sees it.
+	workers availability.Observation
 	// unknown is why the health of the nodes and pods cannot be judged, or zero.
 	unknown condition.Condition
 }
 
 func newView(in input.Cluster, plan planSummary, checks Checks) *view {
-	v := &view{in: in, plan: plan, checks: checks, instances: map[string]topology.Instance{}}
+	v := &view{in: in, plan: plan, checks: checks, instances: map[string]topology.Instance{}, workers: availability.Observe(in)}
 	for _, instance := range v.cluster().Members() {
 		v.instances[instance.ID] = instance
 	}

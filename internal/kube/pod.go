@@ -40,6 +40,10 @@ type Pod struct {
 	// Restarting is set if a container has restarted several times and did so recently, even if it runs now.
 	Restarting bool
 
+	// Labels and HostPorts are set only for a pod that is movable. Callers must not modify them.
+	Labels    map[string]string
+	HostPorts []int
+
 	// Placement is set only for a pod that is movable, or runs on each node.
 	Placement Placement
 }

@@ -65,7 +65,24 @@ func convertPod(pod corev1.Pod, now time.Time) kube.Pod {
 	if result.Movable || result.PerNode {
 		result.Placement = placementOf(pod)
 	}
+	if result.Movable {
+		result.Labels = pod.Labels
+		result.HostPorts = listHostPorts(pod)
+	}
 	return result
+}
+
+// listHostPorts returns the ports of its node at which a pod listens. For a pod with hostNetwork, the API server has copied each
+// containerPort to hostPort.
+func listHostPorts(pod corev1.Pod) (ports []int) {
+	for _, container := range pod.Spec.Containers {
+		for _, port := range container.Ports {
+			if port.HostPort != 0 {
+				ports = append(ports, int(port.HostPort))
+			}
+		}
+	}
+	return ports
 }
 
 // setWorkload sets Workload, PerNode and Movable from the controller of the API object.

@@ -66,3 +66,23 @@ func (c Cluster) Replicas(ctx context.Context) (map[string]int, error) {
 	}
 	return replicas, nil
 }
+
+// LocalServices returns the Services with externalTrafficPolicy: Local.
+func (c Cluster) LocalServices(ctx context.Context) ([]kube.Service, error) {
+	var services []kube.Service
+	err := listEach(ctx, c.api.CoreV1().Services(metav1.NamespaceAll).List, "", func(s *corev1.Service) {
+		if s.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal {
+			return
+		}
+
+		service := kube.Service{Namespace: s.Namespace, Selector: s.Spec.Selector}
+		for _, port := range s.Spec.Ports {
+			service.NodePorts = append(service.NodePorts, int(port.NodePort))
+		}
+		services = append(services, service)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list services: %w", err)
+	}
+	return services, nil
+}

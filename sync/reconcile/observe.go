@@ -59,9 +59,9 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	tracksRollout := in.NeedsRollout() && !onlyMonitors
 	if tracksRollout {
 		request.AllPods = record.NeedsAllPods(in.Cluster, planner.Observer.Nodes)
-		request.Rollout = record.Active || !in.Plan.Empty()
 		request.Addons = record.NeedsAddons(in.Cluster)
 	}
+	request.Rollout = !onlyMonitors && (record.Active || !in.Plan.Empty() || rollout.HasStarted(in.Cluster))
 
 	// Without a client certificate no etcd member responds, which an alert would mistake for lost quorum.
 	if in.NeedsObservation() && (planner.CanProbeEtcd || !onlyMonitors) {

@@ -1,0 +1,162 @@
+// Package availability decides whether a set of workers may leave service at the same time.
+//
+// It is for workers what apply/quorum is for the control plane. [Allow] asks only the present. It knows nothing of rollouts, and has
+// no exemption by a node's age or by the reason for its removal. A [Gate] calls it for each permit. The status, the pace and the halts
+// may all be wrong, and service must survive that. See docs/adr/node-removal.md.
+package availability
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/topology"
+)
+
+// Allow returns the zero condition if these workers of one group may leave service now, and otherwise what they wait for. leaving has
+// their instance IDs. The condition names the last.
+func Allow(now Observation, owed Owed, leaving []string) condition.Condition {
+	leaving = slices.DeleteFunc(slices.Clone(leaving), func(id string) bool { return now.Workers[id] == Worker{} })
+	if len(leaving) == 0 {
+		return condition.Condition{} // they are terminating already
+	}
+
+	request := request{Observation: now, instance: leaving[len(leaving)-1], leaves: map[string]bool{}}
+	request.group = now.Workers[request.instance].Group
+	for _, id := range leaving {
+		request.leaves[id] = true
+	}
+
+	// Nodes are counted apart from targets. Otherwise a load balancer that is down would free all nodes to go at once.
+	waits := []condition.Condition{request.checkNodes()}
+	for _, balancer := range now.Balancers {
+		waits = append(waits, request.checkTargets(balancer, owed))
+	}
+	waits = append(waits, request.checkZones())
+	return condition.First(waits...)
+}
+
+// A request is one question to [Allow].
+type request struct {
+	Observation
+	leaves map[string]bool
+	// instance is the last of them, and group is theirs.
+	instance string
+	group    topology.Ref
+}
+
+// checkNodes returns a wait if the group would have fewer available nodes than it wants, less maxUnavailable.
+func (r request) checkNodes() condition.Condition {
+	left, lost := 0, 0
+	cordoned := ""
+	for id, worker := range r.Workers {
+		switch {
+		case worker.Group != r.group:
+			continue
+		case worker.IsAvailable() && r.leaves[id]:
+			lost++
+		case worker.IsAvailable():
+			left++
+		case worker.Ready && !worker.Draining:
+			cordoned = max(cordoned, id)
+		}
+	}
+
+	needed := r.Groups[r.group].Wanted - r.Groups[r.group].MaxUnavailable
+	if lost == 0 || left >= needed {
+		return condition.Condition{}
+	}
+
+	others := ""
+	if cordoned != "" {
+		others = "; the node of " + cordoned + " is cordoned, and counts once an operator uncordons it"
+	}
+	return condition.Of(condition.NodesNeeded, "instance", r.instance, "group", r.group, "needed", needed, "left", left, "others", others)
+}
+
+// checkTargets returns a wait if a load balancer would have fewer healthy targets than it is owed, less maxUnavailable.
+func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition {
+	wait := func(why string) condition.Condition {
+		return condition.Of(condition.TargetsNeeded, "instance", r.instance, "balancer", balancer.Name(), "why", why, "id", IgnoreAs(balancer.Balancer))
+	}
+
+	// A node that Quorate has cordoned stays healthy until a Service's controller has reacted, but it must not be counted on.
+	left, lost, draining := 0, 0, 0
+	unhealthy := ""
+	for id, worker := range r.Workers {
+		state := balancer.Targets[id]
+		switch {
+		case balancer.Err != nil && r.leaves[id] && worker.Ready && !worker.Draining && balancer.MayTarget(r.group):
+			return wait("cannot be read: " + awscall.Explain(balancer.Err))
+		case state == actual.TargetHealthy && r.leaves[id]:
+			lost++
+		case state == actual.TargetHealthy && worker.Draining:
+			draining++
+		case state == actual.TargetHealthy:
+			left++
+		case state != "" && !worker.Draining:
+			unhealthy = max(unhealthy, id)
+		}
+	}
+	if lost == 0 {
+		return condition.Condition{}
+	}
+
+	owes := r.countOwed(balancer, owed)
+	needed := owes - r.Groups[r.group].MaxUnavailable
+
+	// Where targets follow pods, no new node becomes healthy until a drain has moved a pod to it.
+	if balancer.FollowsPods() {
+		isComplete := left+lost >= owes
+		switch {
+		case left == 0 && balancer.Pods > 1:
+			return wait("would have no healthy target; move one of its pods to another node first")
+		case isComplete && lost+draining == 1:
+			return condition.Condition{}
+		}
+	}
+	if left >= needed {
+		return condition.Condition{}
+	}
+
+	why := fmt.Sprintf("needs %d healthy targets and would have %d", needed, left)
+	if unhealthy != "" && !balancer.FollowsPods() {
+		why += fmt.Sprintf("; %s is %s", unhealthy, balancer.Targets[unhealthy])
+	}
+	return wait(why)
+}
+
+// checkZones returns a wait if Auto Scaling would rebalance the zones. It then terminates an instance of its own choice, without a
+// drain, in a zone that has two more than another.
+func (r request) checkZones() condition.Condition {
+	group := r.Groups[r.group]
+	perZone := map[string]int{}
+	for _, zone := range group.Zones {
+		perZone[zone] = 0
+	}
+
+	var staying []string
+	for id, worker := range r.Workers {
+		if worker.Group == r.group && !worker.Detached && !r.leaves[id] {
+			staying = append(staying, id)
+			perZone[worker.Zone]++
+		}
+	}
+
+	// A group that is left short launches the successors in its smallest zones.
+	if len(group.Zones) == 0 || len(staying) < group.Wanted {
+		return condition.Condition{}
+	}
+
+	fewest := slices.Min(slices.Collect(maps.Values(perZone)))
+	slices.Sort(staying)
+	for _, id := range staying {
+		if worker := r.Workers[id]; perZone[worker.Zone] >= fewest+2 && !worker.Protected {
+			return condition.Of(condition.ZonesUnbalanced, "instance", r.instance, "other", id)
+		}
+	}
+	return condition.Condition{}
+}
