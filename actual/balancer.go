@@ -2,6 +2,7 @@ package actual
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -24,6 +25,14 @@ type Balancer struct {
 
 // Name returns the name that messages and quorate.dev/ignore-health use.
 func (b Balancer) Name() string { return BalancerName(b.Ref) }
+
+// Kind returns [topology.KindTargetGroup] or [topology.KindClassicELB].
+func (b Balancer) Kind() topology.Kind {
+	if strings.HasPrefix(b.ID, "arn:") {
+		return topology.KindTargetGroup
+	}
+	return topology.KindClassicELB
+}
 
 // IsOfService reports whether a controller registers the nodes, and not Auto Scaling.
 func (b Balancer) IsOfService() bool { return len(b.Groups) == 0 }

@@ -123,7 +123,7 @@ func (o Observer) readWorkers(
 	switch {
 	case len(details.ActiveInstances()) < details.Desired:
 		details.Launch, err = o.AWS.LastLaunch(ctx, group.Name)
-	case hasMarks && details.Desired < group.Max:
+	case hasMarks && (details.Desired < group.Max || topology.ParseSurge(details.Marks).IsSet()):
 		details.PastLaunch, err = o.AWS.LastLaunch(ctx, group.Name)
 	}
 	if err != nil {

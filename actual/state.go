@@ -1,6 +1,8 @@
 package actual
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -65,6 +67,8 @@ type Facts struct {
 
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
+	// UsesBalancerHealth has the Auto Scaling groups with ELB health checks.
+	UsesBalancerHealth map[topology.Ref]bool
 	// LaunchedVersions has the number of the launch template version that each Auto Scaling group launches.
 	LaunchedVersions map[topology.Ref]string
 	// ScheduledActions has the scheduled actions of each Auto Scaling group.
@@ -157,19 +161,41 @@ func (s State) IsInRollout(group topology.Ref) bool {
 	return topology.ParseMarks(s.Facts.Marks[group]).RolledFrom.IsSet()
 }
 
-// MayReattach reports whether a detached instance can return to its group, if the group has a place for it.
-func (s State) MayReattach(instance topology.Instance) bool {
-	// Outside a rollout, someone has detached the instance to have it replaced, as kops delete instance does.
-	if !s.IsInRollout(instance.Detached) {
-		return false
+// CountExtra returns how many instances a group has beyond its size because of Quorate. After kops update cluster has lowered the
+// desired capacity again, only their scale-in protection shows that.
+func (s State) CountExtra(group topology.Ref) int {
+	members := topology.ActiveInstances(group, s.Instances)
+	extra := max(0, len(members)-s.SizeOf(group))
+	if slices.ContainsFunc(members, func(instance topology.Instance) bool { return instance.ProtectedByQuorate }) {
+		return extra
+	}
+	return min(extra, s.CountSurge(group))
+}
+
+// WithGroup returns a copy in which a group's desired capacity and the state of its instances are those of a later read.
+func (s State) WithGroup(ref topology.Ref, live Group) State {
+	members := map[string]GroupInstance{}
+	for _, member := range live.Instances {
+		members[member.ID] = member
 	}
 
-	for _, hook := range topology.Of[topology.LifecycleHook](s.Topology) {
-		if hook.Group == instance.Detached && hook.Transition == topology.Launching {
-			return false // an attached instance would wait at the hook, and be abandoned
+	s.Instances = slices.Clone(s.Instances)
+	for i, instance := range s.Instances {
+		member, isListed := members[instance.ID]
+		if instance.Group != ref || (instance.IsInWarmPool() && !isListed) {
+			continue
 		}
+
+		s.Instances[i].Lifecycle = cmp.Or(member.Lifecycle, "Detached")
+		s.Instances[i].Healthy = member.Health == "Healthy"
+		s.Instances[i].Protected = member.Protected
 	}
-	return instance.State == "running" && !instance.AttachRefused
+
+	s.Facts.Desired = maps.Clone(s.Facts.Desired)
+	s.Facts.Desired[ref] = live.Desired
+	s.Facts.Marks = maps.Clone(s.Facts.Marks)
+	s.Facts.Marks[ref] = live.Marks
+	return s
 }
 
 // APIEndpoint is the address of the API load balancer, or zero if there is none. Quorate writes it into the configuration that

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -64,13 +65,11 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error 
 	case action.AwaitTakeover:
 		return e.resources.Takeovers.Await(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
 	case action.AwaitCapacity:
-		return e.remover.AwaitCapacity(ctx, a.Group)
+		return e.recorder.await(ctx, func(s *rollout.State) condition.Condition { return s.Removals.AwaitCapacity(a.Group) })
 	case action.AwaitVolumeGrowth:
 		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())
-	case action.RollWorkers:
-		acted, err := e.remover.Roll(ctx, a)
-		out.Acted = out.Acted || acted
-		return err
+	case action.RemoveWorkers:
+		return e.removeWorkers(ctx, a, out)
 	}
 	return e.writeWithinLimit(ctx, a, out)
 }
@@ -129,7 +128,15 @@ func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
 	case action.StartGroup:
 		return wrap(resources.Groups.SetMinSize(ctx, a.Group, a.Min, a.SubnetIDs), "start %s", a.Group.Name)
 	case action.DeleteWorkers:
-		return e.remover.DeleteGroup(ctx, a.Group, a.Hold)
+		return e.remover.DeleteEmptyGroup(ctx, a.Group)
+	case action.RaiseSurge:
+		return wrap(e.remover.RaiseSurge(ctx, a.Group, a.Count), "launch the surge")
+	case action.TrimSurge:
+		return wrap(e.remover.TrimSurge(ctx, a.Group), "take back the surge of %s", a.Group.Name)
+	case action.Protect:
+		return wrap(e.remover.Protect(ctx, a.Group, a.Instances), "protect the instances of %s from scale-in", a.Group)
+	case action.Unprotect:
+		return wrap(e.remover.Unprotect(ctx, a.Group, a.Instances), "remove the scale-in protection in %s", a.Group)
 	case action.DrainForStop:
 		return wrap(e.remover.DrainForStop(ctx, a.Group), "drain %s", a.Group.Name)
 	case action.Terminate:

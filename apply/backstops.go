@@ -55,11 +55,6 @@ func (l backstopLedger) update(ctx context.Context, change func(*ledgerRecord)) 
 	return nil
 }
 
-// spendCanary implements [node.Config.SpendCanary].
-func (l backstopLedger) spendCanary(ctx context.Context, group topology.Ref, instance string) error {
-	return l.update(ctx, func(record *ledgerRecord) { record.SpendCanary(l.in, group, instance) })
-}
-
 // forgetMarks takes marks out of a group's status, which would otherwise publish them again. So no attempt ends while its
 // record cannot be read.
 func (l backstopLedger) forgetMarks(ctx context.Context, unmark action.Unmark) error {

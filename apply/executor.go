@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/node"
@@ -27,10 +28,16 @@ type executor struct {
 	reader    actual.Reader
 	resources *resource.Client
 	remover   *node.Remover
-	recorder  *node.Recorder
+	recorder  *recorder
 	backstops backstopLedger
 
-	gate *quorum.Gate
+	gate       *quorum.Gate
+	workerGate *availability.Gate
+	// gateNodes are the nodes as the worker gate has last listed them.
+	gateNodes actual.Nodes
+	// protected has the references of the groups whose instances this reconcile has protected from scale-in.
+	protected sync.Map
+
 	// refusals has Auto Scaling's answer for each group whose launch template it has checked. It is empty for an accepted one.
 	refusals map[topology.Ref]string
 	// updated has the references of the resources whose fields this reconcile has written.
@@ -45,6 +52,7 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	in.Log = cmp.Or(in.Log, slog.New(slog.DiscardHandler))
 	in.Rollout = cmp.Or(in.Rollout, rollout.Untracked(condition.Condition{}))
 	in.Restarts = in.Stopped || in.Restore.InProgress()
+	in.RestoredAt = in.Restore.Started
 	if in.Restore.InProgress() {
 		in.RestoreStep = restore.Ref(cfg.Cluster)
 	}
@@ -57,7 +65,7 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 		cfg:       cfg,
 		in:        in,
 		reader:    reader,
-		recorder:  node.NewRecorder(in.Rollout, in.SaveRollout),
+		recorder:  &recorder{state: in.Rollout, save: in.SaveRollout},
 		backstops: newBackstopLedger(in),
 	}
 
@@ -73,17 +81,16 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 		SaveCreated: in.SaveCreated,
 	})
 
+	e.gateNodes = in.Kubernetes.Nodes
+	e.workerGate = &availability.Gate{Observe: e.observeWorkers, Owed: in.Limits.Owed, CheckPause: cfg.CheckPause}
 	e.remover = node.NewRemover(node.Config{
-		Clients:     cfg.Clients,
-		Resources:   e.resources,
-		Kubernetes:  cfg.Kubernetes,
-		Reader:      reader,
-		Recorder:    e.recorder,
-		SpendCanary: e.backstops.spendCanary,
-		CheckPause:  cfg.CheckPause,
-		Now:         cfg.Now,
-		Log:         in.Log,
-		RestoredAt:  in.Restore.Started,
+		Clients:    cfg.Clients,
+		Resources:  e.resources,
+		Kubernetes: cfg.Kubernetes,
+		Reader:     reader,
+		Gate:       e.workerGate,
+		Now:        cfg.Now,
+		Log:        in.Log,
 	}, in.Cluster)
 
 	e.gate = &quorum.Gate{
@@ -124,7 +131,7 @@ func (e *executor) controlPlane(ctx context.Context, in input.Cluster, broken []
 			return etcd.MayReplaceReadOnly(e.etcdInput(ctx, current))
 		},
 		Gate:       e.gate,
-		Recorder:   e.recorder,
+		Rollout:    e.recorder,
 		Reader:     e.reader,
 		Calls:      e.calls,
 		Leadership: e.cfg.Etcd,

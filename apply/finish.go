@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -43,7 +42,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		isReported := func(c condition.Condition) bool {
 			return c.Is(condition.GroupShort) && slices.ContainsFunc(report.NotReady, c.IsSame)
 		}
-		waits := node.Ask(e.recorder, (*rollout.State).WaitReasons)
+		waits := ask(e.recorder, (*rollout.State).WaitReasons)
 		report.NotReady = append(report.NotReady, slices.DeleteFunc(waits, isReported)...)
 	}
 
@@ -71,12 +70,12 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		}
 	}
 
-	report.Rollout = node.Ask(e.recorder, (*rollout.State).Summarize)
+	report.Rollout = ask(e.recorder, (*rollout.State).Summarize)
 	return report
 }
 
 func (e *executor) withHalts(report Report) Report {
-	report.Halts = node.Ask(e.recorder, func(s *rollout.State) []Halt { return ListHalts(e.in.Cluster, s, report) })
+	report.Halts = ask(e.recorder, func(s *rollout.State) []Halt { return ListHalts(e.in.Cluster, s, report) })
 	return report
 }
 
@@ -97,14 +96,14 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) error {
 	}
 
 	isBusy := func(instance topology.Instance) bool {
-		if !blocked && p.remover.IsOld(instance) {
+		if !blocked && p.in.IsOld(instance) {
 			return true
 		}
 		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == instance.Group })
 	}
 	stalled := blocked || report.Halted() || p.in.Limits.Stalled
 	workersErr := p.remover.ReleaseNodes(ctx, stalled, isBusy)
-	return errors.Join(controlPlaneErr, workersErr)
+	return errors.Join(controlPlaneErr, workersErr, p.settleGroups(ctx, stalled))
 }
 
 // isRolloutBlocked reports whether the first step that removes nodes cannot run, and that may last for hours: a step has failed or

@@ -51,12 +51,6 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 	}
 
 	report.Repairs = e.prepareGroups(ctx)
-	if err := e.remover.FinishSwaps(ctx); err != nil {
-		report.Repairs = append(report.Repairs, failedRelease(err))
-	}
-	if err := e.remover.TrimSurges(ctx); err != nil {
-		report.Repairs = append(report.Repairs, failedRelease(err))
-	}
 	if err := e.remover.RetryCanceledLaunches(ctx); err != nil {
 		report.Repairs = append(report.Repairs, failedRelease(err))
 	}

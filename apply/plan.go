@@ -45,7 +45,7 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 		return p.reportTemplate(step, out)
 	}
 
-	turn := node.Ask(p.recorder, func(s *rollout.State) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, s, step) })
+	turn := ask(p.recorder, func(s *rollout.State) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, s, step) })
 	err := p.takeTurn(ctx, step, turn, out)
 	if err == nil {
 		return nil
@@ -115,7 +115,7 @@ func (p *planRun) takeTurn(ctx context.Context, step order.Step, turn rollout.Tu
 		return err
 	}
 
-	decision := node.Ask(p.recorder, func(s *rollout.State) action.Decision { return rollout.Next(in, s, step) })
+	decision := ask(p.recorder, func(s *rollout.State) action.Decision { return rollout.Next(in, s, step) })
 	p.logDecision("rollout", change.Ref, decision.String(), condition.First(decision.Failure, decision.Wait))
 
 	ctx = p.withTurnPermits(ctx, change, turn.Scope)

@@ -66,13 +66,8 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 		result.add(group.Group, done)
 	}
 
-	if err := e.remover.TaintHarmful(ctx); err != nil {
+	if err := e.remover.Taint(ctx, in.ListNodesToAvoid()); err != nil {
 		result.repairs = append(result.repairs, failedRelease(err))
-	}
-	if in.Mode.AppliesPlan() && !in.Halt().IsSet() {
-		if err := e.remover.TaintStale(ctx); err != nil {
-			result.repairs = append(result.repairs, failedRelease(err))
-		}
 	}
 	return result
 }
@@ -148,12 +143,12 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 	case action.VerbAbandonRollback:
 		err = e.abandonRollback(ctx, group, &out)
 	case action.VerbRollBackInstances:
-		out.Acted, err = e.remover.RollBack(ctx, group.Want, advice.Workers)
+		err = e.do(ctx, action.RemoveWorkers{Group: group.Want, Reason: action.ForRollback, Instances: advice.Workers}, &out)
 	case action.VerbTerminate:
-		out.Acted = true
-		err = e.remover.ReplaceUnjoined(ctx, group.Want, advice.Instance, func(ctx context.Context) error {
-			return e.doAll(ctx, repair.RecordTermination(group, advice.Instance).Actions, &out)
-		})
+		err = e.do(ctx, repair.RemoveWorker(group, advice.Instance), &out)
+		if condition.WaitReason(err).Is(condition.InstanceReplaced) {
+			err = nil // the repair itself reports the replacement
+		}
 	case action.VerbWait, action.VerbRestore:
 		// These are only reported.
 	}

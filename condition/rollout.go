@@ -407,8 +407,9 @@ var (
 	InstanceDeregistering = CodeInstanceDraining.define("InstanceDeregistering", message{
 		actor: Service,
 		text:  "instance {instance} is drained, and is not terminated yet: {why}",
-		explanation: "A drained node keeps running until the load balancers of Services have let it go. Quorate waits up to two minutes for " +
-			"their controller, and up to quorate.dev/ready-within for their connections.",
+		explanation: "A drained node keeps running until the load balancers of Services have let it go, and its volumes are detached. Quorate " +
+			"waits up to two minutes for their controller, up to quorate.dev/ready-within for their connections, and up to three minutes " +
+			"for the volumes. The node's successor launches meanwhile.",
 	})
 
 	DrainEnding = CodeInstanceDraining.define("DrainEnding", message{
@@ -435,17 +436,10 @@ var (
 		explanation: "Its Auto Scaling group launches a replacement from the current launch template, or has done so for a surge.",
 	})
 
-	InstanceDetached = CodeInstanceReplaced.define("InstanceDetached", message{
-		actor:       AWS,
-		text:        "instance {instance} is detached, and {group} is launching its replacement",
-		explanation: "The old instance keeps running until its replacement is ready (maxSurge).",
-	})
-
 	SurgeLaunching = CodeInstanceReplaced.define("SurgeLaunching", message{
-		actor: AWS,
-		text:  "{group} is launching {instances}, while the old ones still serve",
-		explanation: "A group with load balancers gets its surge (maxSurge) through a higher desired capacity, because AWS deregisters a " +
-			"detached instance. The group returns to its sizes as its last old instances go.",
+		actor:       AWS,
+		text:        "{group} is launching {instances}, while the old ones still serve",
+		explanation: "A group gets its surge (maxSurge) through a higher desired capacity. It returns to its sizes as its last old instances go.",
 	})
 
 	InstanceLeft = CodeInstanceReplaced.define("InstanceLeft", message{

@@ -19,10 +19,8 @@ type OldInstance struct {
 	// Surplus is set if the instance is terminated without a replacement.
 	Surplus bool
 	// Outdated is set if the instance was launched from another template than its group's desired one. It is not set for an
-	// instance that is merely too old, or that Quorate has already detached from its group to make AWS launch a replacement.
+	// instance that is merely too old, or that has been detached from its group to make AWS launch a replacement.
 	Outdated bool
-	// OnlyDetached is set if the instance could stay if it were attached to its group again, as after a revert.
-	OnlyDetached bool
 	// LeftFromSurge is set if the instance is up to date, and only goes so that a raised group returns to its size.
 	LeftFromSurge bool
 	// NewType is the instance type of the replacement. It is empty if that is the same, or up to a mixed instances policy.
@@ -38,11 +36,6 @@ func (o OldInstance) IsSurge() bool { return o.LeftFromSurge || !o.Detached.IsZe
 // ContainsInstance reports whether old contains the instance.
 func ContainsInstance(old []OldInstance, instance topology.Instance) bool {
 	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == instance.ID })
-}
-
-// Rejects reports whether the change replaces an instance for another reason than that it is detached.
-func (c Change) Rejects(instance topology.Instance) bool {
-	return slices.ContainsFunc(c.Old, func(old OldInstance) bool { return old.ID == instance.ID && !old.OnlyDetached })
 }
 
 // InstancesField is the path of the pseudo-field that lists the instances of a group that are to be replaced.
@@ -62,7 +55,6 @@ func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []to
 			Instance:        instance,
 			Reason:          why,
 			Outdated:        instance.Detached != group.Ref() && p.hasOtherTemplate(group, instance),
-			OnlyDetached:    p.outdatedReason(group, instance) == "" && !p.exceedsLifetime(group, instance),
 			EnlargedVolumes: p.grownVolumes(instance),
 		})
 	}

@@ -40,11 +40,11 @@ type Policy struct {
 	TemplateVersions map[topology.Ref]map[string]topology.TemplateVersion
 	// InRollout holds the groups whose rollout has begun and not ended.
 	InRollout map[topology.Ref]bool
-	// Surges has what is left of the surge of each group whose sizes a rollout has raised.
-	Surges map[topology.Ref]topology.Surge
+	// Extra counts the instances that each group has beyond its size because of a surge.
+	Extra map[topology.Ref]int
 	// Drifted holds the IDs of the instances that Karpenter has found to differ from their node pool.
 	Drifted map[string]bool
-	// Usefulness ranks instances by ID. A scale-down takes those with the lowest rank first.
+	// Usefulness ranks instances by ID. A scale-down takes those with the lowest rank first. One that does not serve has zero or less.
 	Usefulness map[string]int
 
 	// ConfirmNetwork is called for a change that switches the network plugin or stops DNS updates. It returns the value of

@@ -28,7 +28,7 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 
 	// A surge may exceed a maxSize that is being raised.
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	if group.Max > have.Max && policy.Surges[c.Ref].IsSet() {
+	if group.Max > have.Max && policy.Extra[c.Ref] > 0 {
 		return
 	}
 
@@ -63,30 +63,37 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 	c.updateEffect()
 }
 
-// selectSurplusInstances picks instances to terminate until the group fits its maxSize. It never picks one with scale-in
-// protection. It prefers instances that are not in service, then the least useful, then those that would be replaced anyway,
-// then those in the zone with the most instances, then the oldest.
+// selectSurplusInstances picks instances to terminate until the group fits its maxSize. It never picks one that a user has given
+// scale-in protection. Those that do not work go first. Of the others, it picks only what leaves the zones balanced, because Auto
+// Scaling would otherwise terminate another without a drain. It then prefers the least useful, those that would be replaced anyway,
+// and the oldest.
 func selectSurplusInstances(
 	group topology.AutoScalingGroup,
 	instances []topology.Instance,
 	old []OldInstance,
 	usefulness map[string]int,
 ) []OldInstance {
+	isProtected := func(instance topology.Instance) bool { return instance.Protected && !instance.ProtectedByQuorate }
+	serves := func(instance topology.Instance) bool { return usefulness[instance.ID] > 0 }
+
 	remaining := topology.ActiveInstances(group.Ref(), instances)
 	var surplus []OldInstance
 	for len(remaining) > group.Max {
 		perZone := countByZone(remaining)
+		isNeeded := listNeededZones(group, perZone)
 		next := slices.MinFunc(remaining, func(a, b topology.Instance) int {
 			return cmp.Or(
-				falseFirst(a.Protected, b.Protected),
+				falseFirst(isProtected(a), isProtected(b)),
 				falseFirst(a.InService(), b.InService()),
+				falseFirst(serves(a), serves(b)),
+				falseFirst(isNeeded[a.Zone], isNeeded[b.Zone]),
 				cmp.Compare(usefulness[a.ID], usefulness[b.ID]),
 				falseFirst(!ContainsInstance(old, a), !ContainsInstance(old, b)),
 				cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 				compareByAge(a, b),
 			)
 		})
-		if next.Protected {
+		if isProtected(next) {
 			break // protected instances sort last, so no other is left
 		}
 
@@ -100,26 +107,48 @@ func selectSurplusInstances(
 	return surplus
 }
 
-// findLeftFromSurge returns the instances that a raised group has too many of, once those in c.Old are gone. It picks the youngest of
-// the largest zones, because they have the fewest pods, and Auto Scaling then has no zone to rebalance.
-func (p Policy) findLeftFromSurge(c Change, instances []topology.Instance) (left []OldInstance) {
-	surge := p.Surges[c.Ref]
-	if !surge.IsSet() {
-		return nil
+// listNeededZones returns the zones that can lose no instance if the group is to be balanced at its maxSize. For four instances in three
+// zones, each keeps one, and one of them two.
+func listNeededZones(group topology.AutoScalingGroup, perZone map[string]int) map[string]bool {
+	share := group.Max / max(1, len(group.Zones))
+	larger := 0
+	for _, zone := range group.Zones {
+		if perZone[zone] > share {
+			larger++
+		}
 	}
+	mayLoseLarger := larger > group.Max-share*len(group.Zones)
 
+	needed := map[string]bool{}
+	for _, zone := range group.Zones {
+		needed[zone] = perZone[zone] <= share || (perZone[zone] == share+1 && !mayLoseLarger)
+	}
+	return needed
+}
+
+// findLeftFromSurge returns the instances that a raised group has too many of, once those in c.Old are gone.
+func (p Policy) findLeftFromSurge(c Change, instances []topology.Instance) (left []OldInstance) {
 	members := topology.ActiveInstances(c.Ref, instances)
-	launched := min(surge.Count, len(members)-surge.Size)
 	staying := slices.DeleteFunc(slices.Clone(members), func(instance topology.Instance) bool { return ContainsInstance(c.Old, instance) })
 
-	for range launched - (len(members) - len(staying)) {
+	for _, instance := range SelectLeftFromSurge(staying, p.Extra[c.Ref]-(len(members)-len(staying))) {
+		left = append(left, OldInstance{Instance: instance, Reason: "left over from the group's surge", LeftFromSurge: true})
+	}
+	return left
+}
+
+// SelectLeftFromSurge picks count of a group's members to end without a replacement. It picks the youngest of the largest zones, because
+// they have the fewest pods, and Auto Scaling then has no zone to rebalance.
+func SelectLeftFromSurge(members []topology.Instance, count int) (left []topology.Instance) {
+	staying := slices.Clone(members)
+	for range min(count, len(members)) {
 		perZone := countByZone(staying)
 		next := slices.MinFunc(staying, func(a, b topology.Instance) int {
 			return cmp.Or(cmp.Compare(perZone[b.Zone], perZone[a.Zone]), compareByAge(b, a))
 		})
 
 		staying = slices.DeleteFunc(staying, func(instance topology.Instance) bool { return instance.ID == next.ID })
-		left = append(left, OldInstance{Instance: next, Reason: "left over from the group's surge", LeftFromSurge: true})
+		left = append(left, next)
 	}
 	return left
 }

@@ -18,8 +18,6 @@ type Instance struct {
 	Group Ref `json:"group"`
 	// Detached is the group that the instance was detached from to make the group launch a replacement, or zero.
 	Detached Ref `json:"detached,omitzero"`
-	// AttachRefused is set if AWS has refused to attach the detached instance again.
-	AttachRefused bool `json:"attachRefused,omitempty"`
 	// NodePool is the Karpenter node pool that launched the instance, or empty.
 	NodePool string `json:"nodePool,omitempty"`
 	// Pool is the [NodePool] of such an instance, or zero. As in kops, it is named by [TagGroup], which differs from NodePool if a
@@ -57,6 +55,8 @@ type Instance struct {
 	Lifecycle string `json:"lifecycle,omitempty"`
 	// Protected is set for an instance with scale-in protection.
 	Protected bool `json:"protected,omitempty"`
+	// ProtectedByQuorate is set if it has [TagProtected], so that its protection is not a user's.
+	ProtectedByQuorate bool `json:"protectedByQuorate,omitempty"`
 	// Healthy is the health status that Auto Scaling reports.
 	Healthy   bool       `json:"healthy"`
 	PrivateIP netip.Addr `json:"privateIP"`
@@ -102,6 +102,9 @@ func (m Instance) IsGone() bool {
 // TagLeaving is set on a control-plane instance that is being taken out of service for replacement. Its value is the start time
 // (RFC 3339). The tag is removed if the instance is returned to service.
 const TagLeaving = "quorate.dev/leaving"
+
+// TagProtected is set on a worker while Quorate, and not a user, has given it scale-in protection.
+const TagProtected = "quorate.dev/protected"
 
 // TagLeadershipTransfer is set on a control-plane instance to count the attempts to move etcd leadership off it. Its value has
 // the count, and the time and error of the last attempt.

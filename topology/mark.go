@@ -23,12 +23,8 @@ const (
 	TagLimits = "quorate.dev/limits"
 	// TagSuspended is set by apply/node on a group whose Launch process Quorate has suspended for a scale-down.
 	TagSuspended = "quorate.dev/suspended"
-	// TagSwap is set by apply/node on a group while a detached instance returns to it. Its value is a [Swap].
-	TagSwap = "quorate.dev/swap"
 	// TagSurge is set by apply/node on a group whose sizes a rollout has raised. Its value is a [Surge].
 	TagSurge = "quorate.dev/surge"
-	// TagAttachRefused is set on a detached instance that AWS has refused to attach again.
-	TagAttachRefused = "quorate.dev/attach-refused"
 	// TagApplied is set on the cluster's security groups once Quorate has first made AWS match the manifests in full, so that
 	// this fact survives the loss of the state store. kops ignores unknown tags on security groups, but not on Auto Scaling
 	// groups.
@@ -39,7 +35,7 @@ const (
 var MarkTags = []string{TagTerminated, TagHalted, TagRolledFrom, TagUnhealthy}
 
 // GroupMarkTags lists all marks that a group can have. They count towards AWS's limit on its tags.
-var GroupMarkTags = append([]string{TagLimits, TagSuspended, TagSwap, TagSurge}, MarkTags...)
+var GroupMarkTags = append([]string{TagLimits, TagSuspended, TagSurge}, MarkTags...)
 
 // IsMarkTag reports whether key is one of the tags in which Quorate records its own progress.
 func IsMarkTag(key string) bool {

@@ -2,36 +2,30 @@ package topology
 
 import (
 	"fmt"
-	"time"
 )
 
-// A Surge is the value of [TagSurge]: by how much a rollout has raised the sizes of a group with load balancers. It is written before
+// A Surge is the value of [TagSurge]: by how much a rollout has raised the sizes of a group. It is written before
 // the sizes, so it only sets limits. What the group has left of its surge follows from its desired capacity.
 type Surge struct {
-	// At is when the sizes were last raised.
-	At time.Time
 	// Size is the desired capacity without the surge, and Count the number of instances that were added to it.
 	Size, Count int
 	// Max is the maximum size without the surge.
 	Max int
 }
 
-const surgeFormat = "at=%s size=%d count=%d max=%d"
+const surgeFormat = "size=%d count=%d max=%d"
 
-// String returns the tag value, such as "at=2027-01-03T09:00:00Z size=4 count=1 max=4".
+// String returns the tag value, such as "size=4 count=1 max=4".
 func (s Surge) String() string {
-	return fmt.Sprintf(surgeFormat, s.At.UTC().Format(time.RFC3339), s.Size, s.Count, s.Max)
+	return fmt.Sprintf(surgeFormat, s.Size, s.Count, s.Max)
 }
 
 // ParseSurge parses [TagSurge] among the tags of a group. It returns zero if the tag is missing or malformed.
 func ParseSurge(tags Tags) Surge {
 	var s Surge
-	var at string
-	if _, err := fmt.Sscanf(tags[TagSurge], surgeFormat, &at, &s.Size, &s.Count, &s.Max); err != nil {
+	if _, err := fmt.Sscanf(tags[TagSurge], surgeFormat, &s.Size, &s.Count, &s.Max); err != nil {
 		return Surge{}
 	}
-
-	s.At, _ = time.Parse(time.RFC3339, at) // zero if a user has edited it
 	return s
 }
 

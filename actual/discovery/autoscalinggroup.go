@@ -77,7 +77,7 @@ func convertAutoScalingGroups(o *discovery) {
 			Follows:              versionAlias(group),
 			BootHash:             o.launchTemplates.converted[launched].BootHash,
 			Mixed:                convertMixedInstances(group.MixedInstancesPolicy),
-			Min:                  minSize(group),
+			Min:                  int(aws.ToInt32(group.MinSize)),
 			Max:                  SurgeOf(group).Max,
 			Subnets:              o.refsByID(splitSubnetIDs(aws.ToString(group.VPCZoneIdentifier))),
 			Zones:                slices.Sorted(slices.Values(group.AvailabilityZones)),
@@ -116,26 +116,14 @@ func (o *discovery) formerTags(template string, onGroup topology.Tags) []string 
 	return slices.Sorted(maps.Keys(former))
 }
 
-// minSize returns the minimum size of a group. Quorate lowers it during a swap, which does not count as drift.
-func minSize(group asgtypes.AutoScalingGroup) int {
-	var swap topology.Swap
-	for _, tag := range group.Tags {
-		if aws.ToString(tag.Key) == topology.TagSwap {
-			swap, _ = topology.ParseSwap(aws.ToString(tag.Value))
-		}
-	}
-	return int(swap.RestoredMin(aws.ToInt32(group.MinSize)))
-}
-
 // SurgeOf returns what a group has left of its surge. Size and Max are its sizes without that, also if it has none. Quorate raises the
 // maximum size for a surge, which does not count as drift.
 func SurgeOf(group asgtypes.AutoScalingGroup) topology.Surge {
 	recorded := topology.ParseSurge(GroupOf(group).Marks)
 	desired := int(aws.ToInt32(group.DesiredCapacity))
-	remaining := recorded.Remaining(minSize(group), desired)
+	remaining := recorded.Remaining(int(aws.ToInt32(group.MinSize)), desired)
 
 	return topology.Surge{
-		At:    recorded.At,
 		Size:  desired - remaining,
 		Count: remaining,
 		Max:   recorded.RestoredMax(int(aws.ToInt32(group.MaxSize))),
@@ -203,6 +191,16 @@ func (o *discovery) desiredCapacities() map[topology.Ref]int {
 		desired[groupRef(group.AutoScalingGroupName)] = int(aws.ToInt32(group.DesiredCapacity))
 	}
 	return desired
+}
+
+func (o *discovery) collectBalancerHealth() map[topology.Ref]bool {
+	uses := map[topology.Ref]bool{}
+	for _, group := range o.groups.found {
+		if strings.Contains(aws.ToString(group.HealthCheckType), "ELB") {
+			uses[groupRef(group.AutoScalingGroupName)] = true
+		}
+	}
+	return uses
 }
 
 func (o *discovery) collectLaunchedVersions() map[topology.Ref]string {

@@ -131,25 +131,26 @@ func (o *discovery) convertInstance(found ec2types.Instance, member membership) 
 	}
 
 	instance := topology.Instance{
-		ID:              aws.ToString(found.InstanceId),
-		State:           string(valueOrZero(found.State).Name),
-		Role:            topology.RoleOf(tags),
-		NodePool:        tags[topology.TagNodePool],
-		Zone:            aws.ToString(valueOrZero(found.Placement).AvailabilityZone),
-		Subnet:          o.refByID(found.SubnetId),
-		InstanceType:    string(found.InstanceType),
-		Spot:            found.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot,
-		Template:        template.Digest,
-		TemplateVersion: version.number,
-		Relabel:         topology.ParseRelabel(tags[topology.TagRelabeled]),
-		Attachments:     listAttachments(found, template.Content),
-		EtcdVersions:    tags[topology.TagEtcdVersions],
-		BootedWith:      tags[topology.TagBootedWith],
-		Lifecycle:       string(member.LifecycleState),
-		Protected:       aws.ToBool(member.ProtectedFromScaleIn),
-		Healthy:         strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
-		Launched:        aws.ToTime(found.LaunchTime),
-		MountedGiB:      parseMountedSizes(tags),
+		ID:                 aws.ToString(found.InstanceId),
+		State:              string(valueOrZero(found.State).Name),
+		Role:               topology.RoleOf(tags),
+		NodePool:           tags[topology.TagNodePool],
+		Zone:               aws.ToString(valueOrZero(found.Placement).AvailabilityZone),
+		Subnet:             o.refByID(found.SubnetId),
+		InstanceType:       string(found.InstanceType),
+		Spot:               found.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot,
+		Template:           template.Digest,
+		TemplateVersion:    version.number,
+		Relabel:            topology.ParseRelabel(tags[topology.TagRelabeled]),
+		Attachments:        listAttachments(found, template.Content),
+		EtcdVersions:       tags[topology.TagEtcdVersions],
+		BootedWith:         tags[topology.TagBootedWith],
+		Lifecycle:          string(member.LifecycleState),
+		Protected:          aws.ToBool(member.ProtectedFromScaleIn),
+		ProtectedByQuorate: tags[topology.TagProtected] != "",
+		Healthy:            strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
+		Launched:           aws.ToTime(found.LaunchTime),
+		MountedGiB:         parseMountedSizes(tags),
 	}
 	instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter])     // zero if the tag is missing or invalid
 	instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(found.PrivateIpAddress)) // a pending instance may have no address yet
@@ -161,7 +162,6 @@ func (o *discovery) convertInstance(found ec2types.Instance, member membership) 
 		instance.Group = group
 	case o.resources[detachedFrom] != nil:
 		instance.Detached = detachedFrom
-		instance.AttachRefused = tags[topology.TagAttachRefused] != ""
 	case instance.NodePool != "":
 		instance.Pool = topology.NodePool{Name: cmp.Or(tags[topology.TagGroup], instance.NodePool)}.Ref()
 	}

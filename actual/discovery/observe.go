@@ -152,6 +152,7 @@ func (o *discovery) collectFacts() actual.Facts {
 		API:                  o.apiEndpoint(),
 		Marks:                o.collectMarks(),
 		Desired:              o.desiredCapacities(),
+		UsesBalancerHealth:   o.collectBalancerHealth(),
 		LaunchedVersions:     o.collectLaunchedVersions(),
 		ScheduledActions:     o.collectScheduledActions(),
 		Unreadable:           o.unreadableKinds(),

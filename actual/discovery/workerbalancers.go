@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
@@ -106,7 +105,7 @@ func addClassicELBs(balancers []actual.Balancer, classics []classictypes.LoadBal
 
 // readTargets fills in the targets of a load balancer. One that has been deleted has none.
 func (r AWSReader) readTargets(ctx context.Context, balancer *actual.Balancer) (err error) {
-	if strings.HasPrefix(balancer.ID, "arn:") {
+	if balancer.Kind() == topology.KindTargetGroup {
 		balancer.Targets, balancer.Ports, err = readTargetGroup(ctx, r.Clients.ELB, balancer.ID)
 	} else {
 		balancer.Targets, err = ReadClassicHealth(ctx, r.Clients.ClassicELB, balancer.ID)

@@ -152,18 +152,17 @@ type (
 
 // Removals of nodes, which apply/node drains first.
 type (
-	// RollWorkers advances the removal of a group's old instances. If Only has IDs, the other instances wait. While Hold is set,
-	// all wait that are not draining or detached already.
-	RollWorkers struct {
-		Group topology.InstanceGroup
-		Only  []string
-		Hold  condition.Condition
+	// RemoveWorkers advances the removal of the Instances of a group. While Hold is set, all wait that are not draining already.
+	// Before is carried out before the first of them is touched.
+	RemoveWorkers struct {
+		Group     topology.InstanceGroup
+		Reason    RemovalReason
+		Instances []string
+		Hold      condition.Condition
+		Before    []Action
 	}
-	// DeleteWorkers drains and deletes a group. Unless the group is empty, it waits while Hold is set.
-	DeleteWorkers struct {
-		Group topology.AutoScalingGroup
-		Hold  condition.Condition
-	}
+	// DeleteWorkers deletes a worker group that has no instance left.
+	DeleteWorkers struct{ Group topology.AutoScalingGroup }
 	// DrainForStop cordons all workers, and deletes the pods on those of a group.
 	DrainForStop struct{ Group topology.AutoScalingGroup }
 	// ReplaceControlPlaneNode advances the replacement of a group's node. Update is carried out once the quorum gate is open.
@@ -176,6 +175,38 @@ type (
 	// ReturnToService returns control-plane nodes to service, unless they are still to be replaced. If Working is set, only the
 	// node of that group may stay out.
 	ReturnToService struct{ Working topology.Ref }
+)
+
+// A RemovalReason says why workers go. It sets their pace, and what they wait for.
+type RemovalReason string
+
+// The reasons.
+const (
+	ForRollout   RemovalReason = "rollout"
+	ForRollback  RemovalReason = "rollback"
+	ForScaleDown RemovalReason = "scale-down" // also for the deletion of a group
+	ForRepair    RemovalReason = "repair"
+)
+
+// What Quorate borrows from a worker group while it removes instances.
+type (
+	// RaiseSurge gives a group Count instances beyond its size.
+	RaiseSurge struct {
+		Group topology.AutoScalingGroup
+		Count int
+	}
+	// TrimSurge takes back the part of that which has not launched.
+	TrimSurge struct{ Group topology.AutoScalingGroup }
+	// Protect gives instances scale-in protection.
+	Protect struct {
+		Group     string
+		Instances []string
+	}
+	// Unprotect takes that protection back.
+	Unprotect struct {
+		Group     string
+		Instances []string
+	}
 )
 
 // Removals without a drain. internal/archtest lists the operations that may use them, each with its reason.

@@ -3,7 +3,6 @@ package action
 import (
 	"time"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -45,8 +44,8 @@ type Advice struct {
 	Group topology.Ref
 	// Volume and Instance are the AWS IDs of what is acted upon.
 	Volume, Instance string
-	// Workers are those of [VerbRollBackInstances].
-	Workers []health.Worker
+	// Workers has the IDs of the instances of [VerbRollBackInstances].
+	Workers []string
 
 	// Inconclusive is set if it is unknown whether the instance is broken.
 	Inconclusive bool

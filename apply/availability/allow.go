@@ -147,7 +147,7 @@ func (r request) checkZones() condition.Condition {
 	}
 
 	// A group that is left short launches the successors in its smallest zones.
-	if len(group.Zones) == 0 || len(staying) < group.Wanted {
+	if len(group.Zones) == 0 || len(staying) < group.Wanted || r.Workers[r.instance].Detached {
 		return condition.Condition{}
 	}
 

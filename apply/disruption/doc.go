@@ -4,7 +4,7 @@
 // expires within seconds. Code that has checked the cluster attaches a source of permits with [WithPermits]:
 //
 //	ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
-//		return pause.Issue(ctx, disruption.WorkerBudget, disruption.Start, observedAt)
+//		return pause.Issue(ctx, disruption.WorkerGate, disruption.Start, observedAt)
 //	})
 //
 // permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are disruptive.

@@ -17,8 +17,8 @@ type Issuer string
 const (
 	// QuorumGate issues permits after checking that etcd keeps its quorum without the instance of one control-plane group.
 	QuorumGate Issuer = "quorum gate"
-	// WorkerBudget issues permits for groups without etcd members, within the limits of their rolling update settings.
-	WorkerBudget Issuer = "worker budget"
+	// WorkerGate issues permits for groups without etcd members, after checking that enough nodes and targets stay in service.
+	WorkerGate Issuer = "worker gate"
 	// Teardown issues permits to delete a cluster, or a resource that was removed from the manifests.
 	Teardown Issuer = "teardown"
 	// Stop issues permits to scale all groups of a cluster to zero, for manifests with quorate.dev/allow-downtime.

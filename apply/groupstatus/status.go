@@ -58,10 +58,7 @@ const (
 // A Machine is the rollout's verdict on one instance. It is zero for one that predates the rollout, and has not failed in it.
 type Machine struct {
 	// IsUnvalidated is set for a new instance until it has been healthy several times in a row. Only then does it count as capacity.
-	// IsValidating is set if it needs nothing but more observations for that.
-	IsUnvalidated, IsValidating bool
-	// IsIdle is set if it is cordoned, or fails in a load balancer in which its group was healthy. It is then no capacity.
-	IsIdle bool
+	IsUnvalidated bool
 	// IsWatched is set if it is unvalidated, or has failed since.
 	IsWatched bool
 	// RunsFailingPod is set if a pod that a drain would move crashes on it.

@@ -52,6 +52,8 @@ type Cluster struct {
 	Restarts bool
 	// RestoreStep names the restore of etcd that is in progress. It is zero if there is none.
 	RestoreStep topology.Ref
+	// RestoredAt is when the last restore began, or zero.
+	RestoredAt time.Time
 	// Created lists recently created resources that the observation does not contain yet.
 	Created creation.Log
 	Limits  Limits

@@ -120,7 +120,7 @@ func (in Cluster) DetailsOf(group topology.Ref) actual.GroupDetails {
 	details := in.Groups[group]
 	if in.HasCanceledLaunch(group) {
 		details.Launch = details.LastLaunch()
-		details.Desired = in.Limits.Groups[group].Capacity
+		details.Desired = in.askedCapacity(group)
 	}
 	return details
 }
@@ -129,10 +129,17 @@ func (in Cluster) DetailsOf(group topology.Ref) actual.GroupDetails {
 // failed, or has produced no node.
 func (in Cluster) HasCanceledLaunch(group topology.Ref) bool {
 	details := in.Groups[group]
-	limits := in.Limits.Groups[group]
-
 	hasFailed := details.LastLaunch().Failure != "" || (details.Err == nil && in.Statuses[group].Trial.IsCanaryLate(in.At))
-	return hasFailed && details.Desired < limits.Capacity
+	return hasFailed && details.Desired < in.askedCapacity(group)
+}
+
+// askedCapacity returns the desired capacity that the rollout of a group needs, with its surge. It is zero outside a rollout.
+func (in Cluster) askedCapacity(group topology.Ref) int {
+	capacity := in.Limits.Groups[group].Capacity
+	if topology.ParseSurge(in.Facts.Marks[group]).IsSet() && capacity > 0 && !in.HaltOf(group).IsSet() {
+		return capacity + 1
+	}
+	return capacity
 }
 
 func (in Cluster) describeGroup(want topology.AutoScalingGroup) Group {

@@ -91,7 +91,7 @@ func (in Cluster) IsInAttempt(group topology.Ref) bool {
 		return instance.Relabel.IsPending() && instance.GetsNewLabels
 	})
 	replacesOnRequest := hasBegun && slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool {
-		isOnlyExtra := old.Surplus || old.OnlyDetached || old.LeftFromSurge
+		isOnlyExtra := old.Surplus || old.IsSurge()
 		return old.Template == in.CommittedGroup(group).Template && !isOnlyExtra
 	})
 

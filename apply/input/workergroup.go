@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -20,6 +21,8 @@ type WorkerGroup struct {
 	KeepsOldInstances bool
 	// KeptInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.isKeptInRollback].
 	KeptInRollback []string
+	// LeftFromSurge has the IDs of the instances that the group has too many of, if none of the others goes.
+	LeftFromSurge []string
 }
 
 // HasReadyNewInstance reports whether an instance of the group's current launch template version is ready.
@@ -67,7 +70,16 @@ func (in Cluster) WorkerGroups() (groups []WorkerGroup) {
 			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,
 			KeepsOldInstances:   in.Rolling[ref].Held,
 			KeptInRollback:      in.listKeptInRollback(ref),
+			LeftFromSurge:       in.listLeftFromSurge(ref),
 		})
 	}
 	return groups
+}
+
+func (in Cluster) listLeftFromSurge(group topology.Ref) (ids []string) {
+	members := topology.ActiveInstances(group, in.Instances)
+	for _, instance := range diff.SelectLeftFromSurge(members, in.CountExtra(group)) {
+		ids = append(ids, instance.ID)
+	}
+	return ids
 }

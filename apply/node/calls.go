@@ -47,7 +47,20 @@ func (c calls) Register(ctx context.Context, balancer topology.Ref, instance str
 }
 
 func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kubeclient.Progress, error) {
-	return c.remover.drainNode(ctx, group, node, kube.KeptPods{})
+	r := c.remover
+	r.keepCordoned.add(node.Instance)
+
+	progress, err := r.drainNode(ctx, group, node, kube.KeptPods{})
+	if err != nil {
+		return kubeclient.Progress{}, err
+	}
+
+	settings := r.in.Rolling[group]
+	limit := r.in.Limits.DrainAdvanced[node.Instance] + settings.RecoveryLimit()
+	if !progress.IsDrained() && hasDrainedFor(node, limit, r.cfg.Now()) {
+		progress = flagOverdue(progress, node, settings)
+	}
+	return progress, nil
 }
 
 func (c calls) Uncordon(ctx context.Context, node kube.Node) error {

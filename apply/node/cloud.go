@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -27,29 +28,30 @@ type cloud struct {
 	resources *resource.Client
 }
 
-// tagForSurge records the group that instances are about to leave. Without the tag, a detached instance would keep running, and no
-// operator would know why.
-func (c cloud) tagForSurge(ctx context.Context, group string, instances []string) error {
-	return c.resources.Groups.TagInstances(ctx, instances, topology.TagDetachedFrom, group)
-}
-
-// detach removes up to [awsapi.MaxDetachedInstances] instances from their group, which then launches others.
-func (c cloud) detach(ctx context.Context, group string, instances ...string) error {
+// detach removes an instance from its group, which then launches another.
+func (c cloud) detach(ctx context.Context, group, instance string) error {
 	_, err := c.clients.AutoScaling.DetachInstances(ctx, &autoscaling.DetachInstancesInput{
 		AutoScalingGroupName:           &group,
-		InstanceIds:                    instances,
+		InstanceIds:                    []string{instance},
 		ShouldDecrementDesiredCapacity: aws.Bool(false),
 	})
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
 
-// attach adds an instance to a group, which raises the group's desired capacity by one.
-func (c cloud) attach(ctx context.Context, group, instance string) error {
-	_, err := c.clients.AutoScaling.AttachInstances(ctx, &autoscaling.AttachInstancesInput{
+// setProtection sets the scale-in protection of up to [awsapi.MaxProtectedInstances] instances. It returns a [*condition.WaitError] if
+// an instance has left service since the observation, or if the group has launched one too many.
+func (c cloud) setProtection(ctx context.Context, group string, instances []string, isProtected bool) error {
+	_, err := c.clients.AutoScaling.SetInstanceProtection(ctx, &autoscaling.SetInstanceProtectionInput{
 		AutoScalingGroupName: &group,
-		InstanceIds:          []string{instance},
+		InstanceIds:          instances,
+		ProtectedFromScaleIn: &isProtected,
 	})
-	return err
+
+	_, hasExtraInstance := errors.AsType[*awscall.NoPermitError](err)
+	if hasExtraInstance || awscall.Code(err) == "ValidationError" {
+		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the instances of "+group+" have changed"))
+	}
+	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
 
 // terminateInEC2 terminates an instance through EC2, which does not wait for lifecycle hooks or load balancers.

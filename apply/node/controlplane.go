@@ -28,7 +28,7 @@ type ControlPlane struct {
 	MayReplaceReadOnly func(health.ControlPlane) condition.Condition
 
 	Gate       *quorum.Gate
-	Recorder   *Recorder
+	Rollout    Rollout
 	Reader     actual.Reader
 	Calls      Calls
 	Leadership Leadership
@@ -36,6 +36,14 @@ type ControlPlane struct {
 	Do  func(context.Context, ...action.Action) error
 	Now func() time.Time
 	Log *slog.Logger
+}
+
+// Rollout is what the replacement of a control-plane node needs of the rollout's state.
+type Rollout interface {
+	// MayReplace returns what the cluster's health makes the replacement of an instance wait for, or the zero condition.
+	MayReplace(group topology.Ref, instance string) condition.Condition
+	// RecordDrain stores what runs on an instance before its first pod is evicted.
+	RecordDrain(ctx context.Context, instance string) error
 }
 
 // A Result says how far a replacement got.

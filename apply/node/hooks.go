@@ -6,9 +6,19 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
+
+// CompleteWorkerHooks is [Remover.completeHooks] for a worker group as it was observed.
+func (r *Remover) CompleteWorkerHooks(ctx context.Context, group topology.Ref) error {
+	var observed actual.Group
+	for _, instance := range r.in.InstancesOf(group) {
+		observed.Instances = append(observed.Instances, actual.GroupInstance{ID: instance.ID, Lifecycle: instance.Lifecycle})
+	}
+	return r.completeHooks(r.cfg.Gate.WithPermits(ctx, disruption.Finish, group), group, observed, r.in.Kubernetes.Nodes.ByInstance)
+}
 
 // completeHooks completes the termination hook for the instances that Quorate has drained itself. Without that an instance
 // would hold its volumes until the hook times out. Instances that others terminated are left to the program that drains them.

@@ -28,9 +28,9 @@ func CheckImage(
 	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
 }
 
-// requireLaunchable returns a [*condition.WaitError] if the image that the group launches now has been deregistered. That may
+// RequireLaunchable returns a [*condition.WaitError] if the image that the group launches now has been deregistered. That may
 // have happened since the plan was made.
-func requireLaunchable(ctx context.Context, reader actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup) error {
+func RequireLaunchable(ctx context.Context, reader actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup) error {
 	live, err := reader.Group(ctx, group.Name)
 	if err != nil {
 		return fmt.Errorf("check that a replacement can launch: %w", err)

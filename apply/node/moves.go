@@ -35,7 +35,7 @@ func (r *replacer) executeMove(ctx context.Context, verb Verb) error {
 	case RecheckGate:
 		// Draining takes minutes, in which another instance may have failed.
 		r.facts.GateRechecked = true
-		if err := requireLaunchable(ctx, r.Reader, r.Input.Bindings, r.group); err != nil {
+		if err := RequireLaunchable(ctx, r.Reader, r.Input.Bindings, r.group); err != nil {
 			return err
 		}
 		return r.checkAgain(ctx)
@@ -138,10 +138,10 @@ func (r *replacer) registerDuringDrain(ctx context.Context) error {
 // drainNode evicts the pods that can be evicted now. If the cluster is paused and the drain of a rollout is blocked or overdue,
 // it returns the node to service.
 func (r *replacer) drainNode(ctx context.Context) error {
-	if r.broken == nil {
+	if node := r.node.KubeNode; r.broken == nil && node.Name != "" && node.Draining.IsZero() {
 		// The error is ignored: the node is already out of service, and its drain must finish even if the record cannot be
 		// stored. After such an error no further node is started.
-		_ = r.Recorder.recordDrain(ctx, r.node.KubeNode)
+		_ = r.Rollout.RecordDrain(ctx, node.Instance)
 	}
 
 	progress, err := r.Calls.DrainNode(ctx, r.group.Ref(), r.node.KubeNode)

@@ -9,7 +9,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/quorate/quorate/apply/admission"
-	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -22,9 +21,8 @@ func (r *Remover) RetryCanceledLaunches(ctx context.Context) error {
 	var errs []error
 	for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Have()) {
 		ref := group.Ref()
-		_, isSwapping := r.findSwap(ref)
 		isDue := r.in.At.Sub(r.in.Groups[ref].LastLaunch().FailedAt) >= relaunchDelay
-		needsRetry := r.in.HasCanceledLaunch(ref) && isDue && !isSwapping
+		needsRetry := r.in.HasCanceledLaunch(ref) && isDue
 		if !needsRetry || r.in.Admit(admission.Grow, ref).IsSet() {
 			continue
 		}
@@ -49,6 +47,5 @@ func (r *Remover) raiseCapacity(ctx context.Context, group topology.AutoScalingG
 	}
 
 	r.cfg.Log.Info("restoring the desired capacity after a failed launch", "group", group.Name, "capacity", desired)
-	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
-	return r.aws.resize(ctx, group.Name, groupSizes{desired: &desired})
+	return r.resize(ctx, group, groupSizes{desired: &desired})
 }

@@ -3,11 +3,41 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
+
+// KeepForWorkers notes what the removal of a group's workers still uses, so that the end of the reconcile does not give it back. wait is
+// what the group waits for.
+func (r *Remover) KeepForWorkers(remove action.RemoveWorkers, workers []*Worker, wait condition.Condition) {
+	isOverdue := false
+	for _, w := range workers {
+		r.keepCordoned.add(w.ID)
+		if w.HasStalled() {
+			isOverdue = true
+			r.overdue.add(w.Owner().Name)
+		}
+	}
+
+	// The plan does not list the instances of a rollback as old, and their drains must stay postponed.
+	for _, id := range remove.Instances {
+		if r.in.Kubernetes.Nodes.ByInstance[id].DrainPostponed && remove.Reason == action.ForRollback {
+			r.keepCordoned.add(id)
+		}
+	}
+
+	// Launches stay suspended only while a scale-down is likely to advance soon.
+	isHeld := wait.Who.IsPerson() || wait.Is(condition.WorkersStayFirst, condition.NodesNeeded, condition.TargetsNeeded)
+	if remove.Reason == action.ForScaleDown && r.in.Mode.AppliesPlan() && !r.in.Limits.Stalled && !isOverdue && !isHeld {
+		r.keepSuspended.add(remove.Group.Ref().Name)
+	}
+}
+
+// ReleaseWaitingDrains makes [Remover.ReleaseNodes] undo the drains that stand still, because another group's drain waits for them.
+func (r *Remover) ReleaseWaitingDrains() { r.budgetWanted.Store(true) }
 
 // ReleaseNodes uncordons, registers and untaints the nodes that this reconcile is not removing. It is called after the last
 // step. stalled means that no rollout will continue soon, for example because one has failed. Control-plane nodes for which busy
@@ -30,18 +60,18 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if r.shouldUndoDrain(instance, node, removedSoon) {
 			errs = append(errs, r.undoDrain(ctx, instance, node))
 		}
-		if node.Tainted && !r.shouldKeepTaint(instance, removedSoon) && len(tainted) < taintsPerRun {
+		if node.Tainted && !r.shouldKeepTaint(instance, removedSoon) && len(tainted) < patchesPerRun {
 			tainted = append(tainted, node)
 		}
 	}
 
-	errs = append(errs, r.untaint(ctx, tainted), r.protectSurges(ctx, stalled))
+	errs = append(errs, r.untaint(ctx, tainted))
 	return errors.Join(errs...)
 }
 
 // isDueForRemoval reports whether the plan that is being applied removes the instance, and no limit has stopped its group.
 func (r *Remover) isDueForRemoval(instance topology.Instance) bool {
-	return r.in.Mode.AppliesPlan() && r.IsOld(instance) && !r.in.IsSetAside(instance.Owner())
+	return r.in.Mode.AppliesPlan() && r.in.IsOld(instance) && !r.in.IsSetAside(instance.Owner())
 }
 
 // shouldUndoDrain reports whether a node whose drain has begun, or was postponed, returns to service.
@@ -50,7 +80,7 @@ func (r *Remover) shouldUndoDrain(instance topology.Instance, node kube.Node, re
 	case r.keepCordoned.has(instance.ID):
 		return false // this reconcile is working on it
 	case node.Draining.IsZero():
-		return node.DrainPostponed && !r.IsOld(instance)
+		return node.DrainPostponed && !r.in.IsOld(instance)
 	case r.budgetWanted.Load():
 		return true // a drain that stands still must not keep another group's drain waiting
 	}
@@ -62,13 +92,8 @@ func (r *Remover) shouldUndoDrain(instance topology.Instance, node kube.Node, re
 // undoDrain returns a node that was being drained to service: it registers a worker with its load balancers again, and
 // uncordons the node.
 func (r *Remover) undoDrain(ctx context.Context, instance topology.Instance, node kube.Node) error {
-	group, isInGroup := topology.Find[topology.AutoScalingGroup](r.in.Have(), instance.Group)
-	if isInGroup && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
-		live, err := r.groups.Describe(ctx, group)
-		if err != nil {
-			return fmt.Errorf("find the load balancers of %s: %w", instance.ID, err)
-		}
-		if err := r.registerWorker(ctx, instance.ID, workerBalancers(live)); err != nil {
+	if instance.Role != topology.ControlPlane && !node.Draining.IsZero() {
+		if err := r.registerWorker(ctx, instance); err != nil {
 			return err
 		}
 	}
@@ -94,7 +119,7 @@ func (r *Remover) GiveBack(ctx context.Context) error {
 		if node.ProtectedAsSurge {
 			errs = append(errs, r.cfg.Kubernetes.ProtectAsSurge(ctx, node, false))
 		}
-		if node.Tainted && !r.isStale(instance) { // a pod might never start on a node from before an etcd restore
+		if node.Tainted && !r.in.PredatesRestore(instance) { // a pod might never start on a node from before an etcd restore
 			tainted = append(tainted, node)
 		}
 	}

@@ -3,14 +3,9 @@
 // It is the only package that cordons, deregisters, drains, detaches or terminates a node, lowers a desired capacity, or
 // deletes a group. internal/archtest enforces that. Start with [Remover].
 //
-// Workers are removed by one procedure (removal.go), whatever the reason. It follows these rules:
-//
-//   - apply/pace limits how many workers are removed at once, and only nodes that serve count as capacity.
-//   - An instance ends only after it has left its load balancers (balancers.go, departure.go).
-//   - Every evicted workload gets back as many ready pods as it had; see apply/rollout.
-//   - A drain that exceeds its time limit continues, and is reported to an operator.
-//   - Without access to Kubernetes, no running worker is removed unless the manifests allow that.
-//   - Every suspension, cordon, taint, deregistration and raised size is undone once it is no longer needed (release.go, surge.go).
+// A worker leaves in the moves that [Worker.Next] chooses, whatever the reason, behind the gate of apply/availability. This package
+// does not decide which workers go. Every suspension, cordon, taint and deregistration is undone once it is no longer needed
+// (release.go).
 //
 // A [ControlPlane] takes one control-plane node out, in the moves that [Replacement.Next] chooses, behind the quorum gate.
 // An operation that must skip the drain uses [Remover.WithoutDrain].
@@ -18,8 +13,8 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,11 +22,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
@@ -41,8 +35,8 @@ import (
 // Kubernetes drains nodes; [kubeclient.Cluster] implements it.
 type Kubernetes interface {
 	actual.NodeLister
-	// Cordon starts a drain without evicting any pod.
-	Cordon(ctx context.Context, node kube.Node) error
+	// Cordon starts a drain without evicting any pod. It returns the node as it is afterwards.
+	Cordon(ctx context.Context, node kube.Node) (kube.Node, error)
 	// Drain advances a drain, and returns what is left.
 	Drain(ctx context.Context, node kube.Node, options kubeclient.DrainOptions) (kubeclient.Progress, error)
 	// RecordDrained returns when a drain was first found complete.
@@ -64,15 +58,9 @@ type Config struct {
 	// Kubernetes is nil without access to the cluster's API.
 	Kubernetes Kubernetes
 	Reader     actual.Reader
-	Recorder   *Recorder
+	Gate       *availability.Gate
 	Log        *slog.Logger
-	CheckPause disruption.PauseCheck
 	Now        func() time.Time
-
-	// SpendCanary records that a working node is about to be drained, although its group has no working new node.
-	SpendCanary func(ctx context.Context, group topology.Ref, instance string) error
-	// RestoredAt is when etcd was last restored. The kubelet of an older worker may neither start nor stop pods.
-	RestoredAt time.Time
 }
 
 // A Remover removes the nodes of one cluster during one reconcile. Each method does as much as is possible now, and returns a
@@ -143,33 +131,14 @@ func NewRemover(cfg Config, in input.Cluster) *Remover {
 	}
 }
 
-// IsOld reports whether the plan replaces or removes an instance.
-func (r *Remover) IsOld(instance topology.Instance) bool {
-	plan := r.in.Plan
-	return plan.ReplacesMembersOf(instance.Group) ||
-		slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, instance) })
-}
-
-// isStale reports whether the instance is a worker that was launched before the last etcd restore. Its kubelet may report Ready,
-// but neither start nor stop pods.
-func (r *Remover) isStale(instance topology.Instance) bool {
-	return instance.Role == topology.Worker && !instance.Launched.IsZero() && instance.Launched.Before(r.cfg.RestoredAt)
-}
-
-// WithPermits returns a context that authorizes AWS calls which remove capacity from a group without etcd members, unless a pause
-// blocks that phase. The caller must stay within the group's rolling update settings. observedAt returns the time of the
-// observation that justifies the call.
-func (r *Remover) WithPermits(ctx context.Context, phase disruption.Phase, observedAt func() time.Time) context.Context {
-	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
-		return r.cfg.CheckPause.Issue(ctx, disruption.WorkerBudget, phase, observedAt())
-	})
-}
-
-// requireKubernetes returns a [*condition.WaitError] if there is no access to Kubernetes, unless the group's instances may be
-// removed without a drain.
-func (r *Remover) requireKubernetes(group topology.InstanceGroup) error {
-	if r.cfg.Kubernetes != nil || group.InstanceRole() == topology.Bastion || r.in.Rolling[group.Ref()].CloudOnly {
-		return nil
+// DeleteEmptyGroup deletes a worker group, unless it has launched an instance since the plan was made.
+func (r *Remover) DeleteEmptyGroup(ctx context.Context, group topology.AutoScalingGroup) error {
+	live, err := r.groups.Describe(ctx, group)
+	if err != nil {
+		return fmt.Errorf("observe the group's instances: %w", err)
 	}
-	return condition.WaitIdle(condition.Of(condition.DrainNeedsKubernetes, "group", group.Ref()))
+	if n := len(resource.ActiveInstances(live)); n > 0 && !isBeingDeleted(live) {
+		return condition.Wait(condition.Of(condition.InstancesCame, "count", n))
+	}
+	return r.aws.deleteGroup(ctx, group.Name)
 }

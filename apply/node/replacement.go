@@ -186,8 +186,7 @@ func (r *replacer) admitWorkingNode() condition.Condition {
 	case r.status.ReadOnly():
 		return r.MayReplaceReadOnly(r.status)
 	case !r.facts.Leaving:
-		const drains = true
-		return r.Recorder.mayReplace(r.group.Ref(), r.facts.ID, drains)
+		return r.Rollout.MayReplace(r.group.Ref(), r.facts.ID)
 	}
 	return condition.Condition{}
 }

@@ -29,7 +29,7 @@ func (r *Remover) cordonWorkers(ctx context.Context) error {
 			if !known {
 				continue
 			}
-			if err := r.cfg.Kubernetes.Cordon(ctx, node); err != nil {
+			if _, err := r.cfg.Kubernetes.Cordon(ctx, node); err != nil {
 				return err
 			}
 		}
@@ -45,7 +45,7 @@ func (r *Remover) DrainForStop(ctx context.Context, group topology.AutoScalingGr
 		return nil
 	}
 	if r.cfg.Kubernetes == nil {
-		return r.requireKubernetes(group)
+		return condition.WaitIdle(r.in.RequireKubernetes(group))
 	}
 
 	r.cordonOnce.Do(func() { r.cordonErr = r.cordonWorkers(ctx) })
@@ -56,7 +56,7 @@ func (r *Remover) DrainForStop(ctx context.Context, group topology.AutoScalingGr
 	var waits []condition.Condition
 	for _, instance := range workers {
 		node, known := r.cordoned[instance.ID]
-		if !known || r.hasDrainedFor(node, r.in.Rolling[group.Ref()].RecoveryLimit()) {
+		if !known || hasDrainedFor(node, r.in.Rolling[group.Ref()].RecoveryLimit(), r.cfg.Now()) {
 			continue
 		}
 

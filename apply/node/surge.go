@@ -1,70 +1,24 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// surge makes a group launch the successors of some workers while those still serve. Like kops, it detaches them. But Auto Scaling
-// deregisters what it detaches, so a group with load balancers gets a higher desired capacity instead.
-func (r *removal) surge(ctx context.Context, workers []worker) error {
-	if len(workers) == 0 {
-		return nil
-	}
-
-	group, _ := topology.Find[topology.AutoScalingGroup](r.in.Have(), r.group.Ref())
-	if len(group.Balancers()) == 0 {
-		return r.detach(ctx, workers)
-	}
-	return r.raiseSizes(ctx, group, len(workers))
-}
-
-// detach takes workers out of their group, which then launches the replacements while the workers still run.
-func (r *removal) detach(ctx context.Context, workers []worker) error {
-	group := r.group.Ref()
-	for chunk := range slices.Chunk(workers, awsapi.MaxDetachedInstances) {
-		var ids []string
-		for _, w := range chunk {
-			ids = append(ids, w.ID)
-		}
-		names := strings.Join(ids, ", ")
-
-		if err := r.aws.tagForSurge(ctx, group.Name, ids); err != nil {
-			return fmt.Errorf("record the group that %s leaves: %w", names, err)
-		}
-
-		permitted, err := r.permitRemoval(ctx, chunk)
-		if err != nil {
-			return err
-		}
-		if err := r.aws.detach(permitted, group.Name, ids...); err != nil {
-			return fmt.Errorf("detach %s: %w", names, err)
-		}
-
-		for _, id := range ids {
-			r.recordAction(condition.Of(condition.InstanceDetached, "instance", id, "group", group))
-		}
-	}
-	return nil
-}
-
-// raiseSizes adds instances to the surge of a group.
-func (r *removal) raiseSizes(ctx context.Context, group topology.AutoScalingGroup, count int) error {
+// RaiseSurge gives a group count instances beyond its size, by a higher desired capacity. kops detaches old instances instead. But Auto
+// Scaling deregisters what it detaches, and a detached instance cannot simply stay after a revert.
+func (r *Remover) RaiseSurge(ctx context.Context, group topology.AutoScalingGroup, count int) error {
 	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
 		return fmt.Errorf("read the group's sizes: %w", err)
@@ -72,10 +26,8 @@ func (r *removal) raiseSizes(ctx context.Context, group topology.AutoScalingGrou
 
 	// The capacity that an autoscaler has canceled after a failed launch is no part of the surge.
 	surge := discovery.SurgeOf(live)
-	surge.At = r.cfg.Now()
 	surge.Size = max(surge.Size, r.in.Limits.Groups[group.Ref()].Capacity)
-	surge.Count += count
-
+	surge.Count = max(surge.Count, count)
 	if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
 		return fmt.Errorf("record the surge: %w", err)
 	}
@@ -85,175 +37,121 @@ func (r *removal) raiseSizes(ctx context.Context, group topology.AutoScalingGrou
 	if desired > aws.ToInt32(live.MaxSize) {
 		sizes.maxSize = &desired
 	}
-	if err := r.aws.resize(r.WithPermits(ctx, disruption.Finish, time.Now), group.Name, sizes); err != nil {
-		return fmt.Errorf("raise the desired capacity for the surge: %w", err)
-	}
-
-	r.recordAction(condition.Of(condition.SurgeLaunching,
-		"group", group.Ref(),
-		"instances", printable.Count(count, "more instance", "more instances"),
-	))
-	return nil
+	return r.resize(ctx, group, sizes)
 }
 
-// endSurge terminates a drained worker whose successor the surge has launched already.
-func (r *removal) endSurge(ctx context.Context, group topology.AutoScalingGroup, w worker) error {
+// TrimSurge takes back the part of a surge that has not launched, and the part of the maximum size that the rest does not need. If an
+// instance launches between the read and the write, Auto Scaling ends that one, because the others have scale-in protection.
+func (r *Remover) TrimSurge(ctx context.Context, group topology.AutoScalingGroup) error {
 	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
 		return fmt.Errorf("read the group's sizes: %w", err)
 	}
 
-	// An autoscaler may have used the surge up since the decision.
-	if discovery.SurgeOf(live).Count == 0 {
-		return r.aws.terminateInGroup(ctx, w.ID, keepCapacity)
+	surge := discovery.SurgeOf(live)
+	launched := max(0, min(surge.Count, len(resource.ActiveInstances(live))-surge.Size))
+
+	var sizes groupSizes
+	if launched < surge.Count {
+		sizes.desired = new(int32(surge.Size + launched))
+	}
+	if maxSize := int32(max(surge.Max, surge.Size+launched)); maxSize < aws.ToInt32(live.MaxSize) {
+		sizes.maxSize = &maxSize
 	}
 
-	// After a scale-up, the termination only shows in the record if that has the new size.
-	if err := r.trimSurge(ctx, live); err != nil {
-		return err
-	}
-	return r.aws.terminateInGroup(ctx, w.ID, lowerCapacity)
-}
-
-// surgeReadLag is how long a read of a group may still lack a raise of its sizes.
-const surgeReadLag = time.Minute
-
-// TrimSurges gives each group the sizes back that its surge no longer needs, wherever an earlier reconcile was interrupted. Call it
-// before repairs and the plan.
-func (r *Remover) TrimSurges(ctx context.Context) error {
-	var errs []error
-	for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Have()) {
-		if err := r.trimSurgeOf(ctx, group); err != nil {
-			errs = append(errs, fmt.Errorf("restore the sizes of %s after its surge: %w", group.Name, err))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-func (r *Remover) trimSurgeOf(ctx context.Context, group topology.AutoScalingGroup) error {
-	ref := group.Ref()
-	recorded := topology.ParseSurge(r.in.Facts.Marks[ref])
-	remaining := r.in.CountSurge(ref)
-	isHalted := r.in.HaltOf(ref).IsSet()
-	isRolling := len(r.in.Plan.Change(ref).Old) > 0 && !isHalted
-
-	mayLackRaise := isRolling && remaining < recorded.Count && r.in.At.Sub(recorded.At) < surgeReadLag
-	if !recorded.IsSet() || mayLackRaise {
+	if sizes == (groupSizes{}) {
 		return nil
 	}
-
-	// An instance that is about to launch may be needed to balance the zones. The plan then removes another.
-	details := r.in.Groups[ref]
-	isShort := remaining > 0 && len(details.ActiveInstances()) < details.Desired
-	launchesNothing := details.LastLaunch().Failure != "" || details.Suspended
-	isAbandoned := !isRolling && (isHalted || launchesNothing)
-	if isShort && isAbandoned && r.in.Mode.AppliesPlan() {
-		if err := r.cancelSurge(ctx, group); err != nil {
-			return err
-		}
-	}
-
-	live, err := r.groups.Describe(ctx, group)
-	if err != nil {
-		return fmt.Errorf("read the group's sizes: %w", err)
-	}
-	return r.trimSurge(ctx, live)
+	return r.resize(ctx, group, sizes)
 }
 
-// cancelSurge takes back the part of a surge that has not launched. It suspends launches meanwhile, because Auto Scaling would
-// otherwise choose an instance to terminate if one launched between the read and the write.
-func (r *Remover) cancelSurge(ctx context.Context, group topology.AutoScalingGroup) error {
-	before, err := r.groups.Describe(ctx, group)
-	if err != nil {
-		return fmt.Errorf("read the group's processes: %w", err)
-	}
-	if err := r.suspendLaunches(ctx, before); err != nil {
-		return fmt.Errorf("suspend launches: %w", err)
+// prepareToShrink returns those of a group's workers whose termination is to lower its desired capacity. That is not all of them if an
+// autoscaler, or kops, has lowered it since the decision.
+func (r *Remover) prepareToShrink(ctx context.Context, workers []*Worker) ([]*Worker, error) {
+	if len(workers) == 0 {
+		return nil, nil
 	}
 
+	group := topology.AutoScalingGroup{Name: workers[0].Group.Name}
 	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
-		return fmt.Errorf("count the group's instances: %w", err)
+		return nil, fmt.Errorf("read the group's sizes: %w", err)
 	}
 
-	desired := int32(max(discovery.SurgeOf(live).Size, len(resource.ActiveInstances(live))))
-	if desired < aws.ToInt32(live.DesiredCapacity) {
-		if err := r.aws.resize(r.WithPermits(ctx, disruption.Finish, time.Now), group.Name, groupSizes{desired: &desired}); err != nil {
-			return fmt.Errorf("lower the desired capacity: %w", err)
+	// The tag gets the size that an autoscaler has set meanwhile. Otherwise the termination would seem to undo its scale-up.
+	surge := discovery.SurgeOf(live)
+	if surge.IsSet() && surge != topology.ParseSurge(discovery.GroupOf(live).Marks) {
+		if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
+			return nil, fmt.Errorf("record the surge: %w", err)
 		}
 	}
-
-	if discovery.GroupOf(before).Suspended {
-		return nil // whoever has suspended them resumes them
+	if !workers[0].Surplus {
+		return workers[:min(len(workers), surge.Count)], nil
 	}
-	return r.resumeLaunches(ctx, group.Name)
+
+	if err := r.suspendLaunches(ctx, live); err != nil {
+		return nil, err
+	}
+
+	want, _ := topology.Find[topology.AutoScalingGroup](r.in.Want, group.Ref())
+	desired := int(aws.ToInt32(live.DesiredCapacity))
+	workers = workers[:max(0, min(len(workers), desired-want.Max))]
+
+	// Auto Scaling refuses a termination that would take the desired capacity below the minimum size.
+	if remaining := int32(desired - len(workers)); remaining < aws.ToInt32(live.MinSize) {
+		return workers, r.resize(ctx, group, groupSizes{minSize: &remaining})
+	}
+	return workers, nil
 }
 
-// trimSurge makes a group's maximum size and its tag agree with what is left of its surge. The tag goes last, because it has the
-// maximum size to return to.
-func (r *Remover) trimSurge(ctx context.Context, live asgtypes.AutoScalingGroup) error {
-	group := aws.ToString(live.AutoScalingGroupName)
-	left := discovery.SurgeOf(live)
-
-	if needed := int32(max(left.Max, left.Size+left.Count)); needed < aws.ToInt32(live.MaxSize) {
-		if err := r.aws.resize(r.WithPermits(ctx, disruption.Finish, time.Now), group, groupSizes{maxSize: &needed}); err != nil {
-			return fmt.Errorf("restore the maximum size: %w", err)
-		}
-	}
-
-	switch {
-	case !left.IsSet():
-		return r.groups.Unmark(ctx, group, []string{topology.TagSurge})
-	case left != topology.ParseSurge(discovery.GroupOf(live).Marks):
-		return r.groups.SetMark(ctx, group, topology.TagSurge, left.String())
+// resize sets sizes that take no instance away.
+func (r *Remover) resize(ctx context.Context, group topology.AutoScalingGroup, sizes groupSizes) error {
+	if err := r.aws.resize(r.cfg.Gate.WithPermits(ctx, disruption.Finish, group.Ref()), group.Name, sizes); err != nil {
+		return fmt.Errorf("set the sizes of %s: %w", group.Name, err)
 	}
 	return nil
 }
 
-// protectSurges keeps the cluster autoscaler from removing the nodes that the next drains need as room: the youngest of each group that
-// is being rolled, one for each instance of its surge. It takes that protection off all other nodes. stalled is as for
-// [Remover.ReleaseNodes].
-func (r *Remover) protectSurges(ctx context.Context, stalled bool) error {
-	isRoom := map[string]bool{}
-	for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Have()) {
-		if !stalled && !r.in.IsSetAside(group.Ref()) {
-			for _, instance := range r.listSurgeInstances(group.Ref()) {
-				isRoom[instance.ID] = true
-			}
+// Protect gives instances of a group scale-in protection. The tag comes first, and tells this protection from a user's. It is on the
+// instances, because kops update cluster deletes those of the group.
+func (r *Remover) Protect(ctx context.Context, group string, instances []string) error {
+	return awsapi.ForEachBatch(instances, awsapi.MaxProtectedInstances, func(batch []string) error {
+		tag := diff.KeyChange{Set: topology.Tags{topology.TagProtected: "true"}}
+		if err := r.cfg.Resources.Retag(ctx, batch, tag); err != nil {
+			return err
 		}
-	}
-
-	var ids []string
-	for id, node := range r.in.Kubernetes.Nodes.ByInstance {
-		if node.ProtectedAsSurge != isRoom[id] && !r.keepCordoned.has(id) {
-			ids = append(ids, id)
-		}
-	}
-
-	slices.Sort(ids)
-	return forEach(ids, func(_ int, id string) error {
-		return r.cfg.Kubernetes.ProtectAsSurge(ctx, r.in.Kubernetes.Nodes.ByInstance[id], isRoom[id])
+		return r.aws.setProtection(ctx, group, batch, true)
 	})
 }
 
-// listSurgeInstances returns the new instances that a group has beyond its size while old ones are still to be drained.
-func (r *Remover) listSurgeInstances(group topology.Ref) []topology.Instance {
-	// While a commit waits, its rollout continues later and needs the same room.
-	change := r.in.Proposed.Plan.Change(group)
-	if len(change.Old) == 0 {
-		return nil
-	}
+// Unprotect undoes [Remover.Protect].
+func (r *Remover) Unprotect(ctx context.Context, group string, instances []string) error {
+	return awsapi.ForEachBatch(instances, awsapi.MaxProtectedInstances, func(batch []string) error {
+		if err := r.aws.setProtection(ctx, group, batch, false); err != nil {
+			return err
+		}
+		return r.cfg.Resources.Retag(ctx, batch, diff.KeyChange{Remove: []string{topology.TagProtected}})
+	})
+}
 
-	isOld := map[string]bool{}
-	count := r.in.CountSurge(group)
-	for _, old := range change.Old {
-		isOld[old.ID] = true
-		if old.Detached == group {
-			count++
+// DisableScaleDown tells the cluster autoscaler to keep the nodes of these groups, and takes that back for all others. A surge lifts a
+// group above its minimum size, so the autoscaler could otherwise remove a node that serves, or the empty one that the next drain needs.
+func (r *Remover) DisableScaleDown(ctx context.Context, groups map[topology.Ref]bool) error {
+	var due []topology.Instance
+	for _, instance := range r.in.Instances {
+		node, hasNode := r.in.Kubernetes.Nodes.ByInstance[instance.ID]
+		isSet := node.ProtectedAsSurge || node.IsScaleDownDisabled()
+		differs := (groups[instance.Group] && !isSet) || (!groups[instance.Group] && node.ProtectedAsSurge)
+		if hasNode && differs && !r.keepCordoned.has(instance.ID) {
+			due = append(due, instance)
 		}
 	}
 
-	fresh := slices.DeleteFunc(topology.ActiveInstances(group, r.in.Instances), func(instance topology.Instance) bool { return isOld[instance.ID] })
-	slices.SortStableFunc(fresh, func(a, b topology.Instance) int { return b.Launched.Compare(a.Launched) })
-	return fresh[:min(count, len(fresh))]
+	// One node that fails must not keep the annotation on the others.
+	errs := make([]error, min(len(due), patchesPerRun))
+	err := forEach(due[:len(errs)], func(i int, instance topology.Instance) error {
+		errs[i] = r.cfg.Kubernetes.ProtectAsSurge(ctx, r.in.Kubernetes.Nodes.ByInstance[instance.ID], groups[instance.Group])
+		return nil
+	})
+	return errors.Join(err, cmp.Or(errs...))
 }

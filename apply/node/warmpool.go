@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
@@ -13,9 +12,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// renewWarmPool terminates the warm pool instances that the plan replaces. Nothing runs on them, so it terminates all at once.
+// RenewWarmPool terminates the warm pool instances that the plan replaces. Nothing runs on them, so it terminates all at once.
 // It lists the pool first, because AWS may have put one of them into service since the plan was made.
-func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingGroup) ([]condition.Condition, error) {
+func (r *Remover) RenewWarmPool(ctx context.Context, group topology.AutoScalingGroup) ([]condition.Condition, error) {
 	var old []diff.OldInstance
 	for _, instance := range r.in.Plan.Change(group.Ref()).Old {
 		if instance.IsInWarmPool() {
@@ -31,14 +30,13 @@ func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingG
 		return nil, fmt.Errorf("list the warm pool: %w", err)
 	}
 
-	observedAt := time.Now() // all terminations must follow within seconds: AWS may put an instance into service
-	ctx = r.WithPermits(ctx, disruption.Start, func() time.Time { return observedAt })
 	for _, instance := range old {
 		if !slices.Contains(inPool, instance.ID) {
 			continue
 		}
 
-		err := r.aws.terminateInGroup(ctx, instance.ID, keepCapacity)
+		// AWS may put the instance into service at any moment. The gate then sees it as a member of the group.
+		err := r.aws.terminateInGroup(r.cfg.Gate.WithPermits(ctx, disruption.Start, group.Ref(), instance.ID), instance.ID, keepCapacity)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 			return []condition.Condition{wait.Reason}, nil // not an error, so that drains in progress continue
 		}

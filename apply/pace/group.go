@@ -1,6 +1,8 @@
 package pace
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/topology"
@@ -10,51 +12,148 @@ import (
 type Instance struct {
 	ID, Zone string
 	Launched time.Time
-	// Old is true if the instance has to be replaced.
+	// Old is true if the instance has to go.
 	Old bool
 	// Waits is true for an old instance that stays in service for now, because others are replaced ahead of their turn.
 	Waits bool
+
 	// Ready is true if the instance is InService in AWS and, if Kubernetes is checked, its node is Ready.
 	Ready bool
-	// Idle is true if it is no capacity although it may be Ready: someone else has cordoned it, or it fails in a load balancer.
-	Idle bool
-	// Validating is true for an instance that works, and is not Ready only because it has not worked for long enough.
+	// Validating is true for a Ready instance that has not worked for long enough to count as capacity.
 	Validating bool
-	// Detached is true if the instance has left the group as surge capacity. It runs pods until it is replaced.
-	Detached bool
-	// Draining is true while the node's pods are being evicted.
-	Draining bool
-	// Blocked is true if some of the node's pods cannot be evicted. It stays true while its drain is postponed.
-	Blocked bool
+	// Cordoned is true if another client has cordoned the node.
+	Cordoned bool
+	// Targets counts the load balancers in which it is healthy.
+	Targets int
 	// HasFailingPod is true if a pod crashes on the node. It goes first, because that pod may use up a disruption budget.
 	HasFailingPod bool
+
+	// Draining is true from Quorate's cordon on. Deregistering is true while no pod is evicted yet, because a load balancer of the
+	// group still has connections to the instance. Empty is true once its pods are gone.
+	Draining, Deregistering, Empty bool
+	// Blocked is true if its drain was postponed, because some of its pods could not be evicted.
+	Blocked bool
+	// Detached is true if the instance has left the group, as for the surge of kops rolling-update.
+	Detached bool
 	// Leaving is true once the instance has been told to terminate.
 	Leaving bool
 }
 
-// isAvailable reports whether the instance can run pods: it is ready, and neither draining nor terminating.
-func (inst Instance) isAvailable() bool { return inst.Ready && !inst.Draining && !inst.Leaving }
+// isValidated reports whether the instance is Ready, and has been so for long enough.
+func (inst Instance) isValidated() bool { return inst.Ready && !inst.Validating }
+
+// isMember reports whether Auto Scaling counts the instance towards the group's desired capacity.
+func (inst Instance) isMember() bool { return !inst.Detached && !inst.Leaving }
 
 // A Group is the current state of a worker group.
 type Group struct {
-	// Desired is the group's desired capacity, including the failed launches that an autoscaler has canceled. It is only read here.
+	// Desired is the group's desired capacity without its surge, and with the failed launches that an autoscaler has canceled.
 	Desired int
-	// Raised is how many instances the group launches beyond Desired as its surge. No instance is detached for those.
+	// Raised is how many instances the group has, or launches, beyond Desired.
 	Raised    int
 	Instances []Instance
 	Settings  topology.RollingUpdate
 
 	// CanarySpent is true if the group has given up a working instance, and no new one has been ready since.
 	CanarySpent bool
-	// Untried is true if the group has a new launch template, and has not launched an instance from it yet.
-	Untried bool
 	// NeedsRoom is true if the old instances take no pods, as after a restore of etcd. The first drain might then never end, so
-	// the canary is launched before it, even if that exceeds maxSurge by one.
+	// the canary is launched before it, even if maxSurge is zero.
 	NeedsRoom bool
 	// RunsQuorate is true if the service has a pod in the group. The group then surges by one even if maxSurge is zero: an evicted
 	// service cannot terminate the instance whose replacement it needs to run again.
 	RunsQuorate bool
-	// CannotSurge is true if no instance can be detached, as in a node pool of Karpenter. It overrides maxSurge, NeedsRoom and
-	// RunsQuorate.
+	// CannotSurge is true for a node pool of Karpenter. It overrides maxSurge, CanarySpent, NeedsRoom and RunsQuorate.
 	CannotSurge bool
+}
+
+// groupState is a group together with the limits and counts that decisions are based on.
+type groupState struct {
+	Group
+	maxSurge, maxUnavailable int
+	// old holds the instances to replace that are not terminating yet, in replacement order.
+	old []Instance
+	// canaryReady is true if at least one up-to-date instance is validated.
+	canaryReady bool
+	// available counts the validated instances that can run pods, and validating the others that can.
+	available, validating int
+	// perZone counts the members of each zone.
+	perZone              map[string]int
+	members, terminating int
+}
+
+func newGroupState(group Group) groupState {
+	if group.CannotSurge {
+		group.Settings.MaxSurge = topology.Count{}
+		group.RunsQuorate = false
+	}
+
+	state := groupState{Group: group, perZone: map[string]int{}}
+	state.maxSurge, state.maxUnavailable = group.Settings.SurgeAndUnavailable(group.Desired)
+	if group.RunsQuorate && state.maxSurge == 0 {
+		state.maxSurge = 1
+		state.maxUnavailable-- // the size of a batch stays the same
+	}
+
+	for _, inst := range group.Instances {
+		if inst.Leaving {
+			state.terminating++
+			continue
+		}
+
+		if inst.isMember() {
+			state.members++
+			state.perZone[inst.Zone]++
+		}
+		if inst.Ready && !inst.Draining {
+			state.available += boolToInt(!inst.Validating)
+			state.validating += boolToInt(inst.Validating)
+		}
+
+		// An instance that waits is neither replaced nor a canary, unless its drain has already begun.
+		switch {
+		case inst.Waits && !inst.Draining:
+			continue
+		case inst.Old:
+			state.old = append(state.old, inst)
+		case inst.isValidated():
+			state.canaryReady = true
+		}
+	}
+
+	state.sortOldInstances()
+	return state
+}
+
+// sortOldInstances sorts the old instances into replacement order. Those that serve least go first, because the gate lets them go
+// when it would keep another.
+//
+// The last criteria leave an old instance in each zone until the end, and then the one in the largest zone. With zones of 2, 1 and 1
+// instances, the two small ones get their successors in place, and the last old instance ends without one.
+func (s *groupState) sortOldInstances() {
+	oldPerZone := map[string]int{}
+	for _, inst := range s.old {
+		oldPerZone[inst.Zone] += boolToInt(!inst.Draining)
+	}
+
+	slices.SortFunc(s.old, func(a, b Instance) int {
+		return cmp.Or(
+			cmp.Compare(boolToInt(b.Cordoned), boolToInt(a.Cordoned)),
+			cmp.Compare(boolToInt(a.Blocked), boolToInt(b.Blocked)),
+			cmp.Compare(boolToInt(a.Detached), boolToInt(b.Detached)),
+			cmp.Compare(boolToInt(a.isValidated()), boolToInt(b.isValidated())),
+			cmp.Compare(boolToInt(b.HasFailingPod), boolToInt(a.HasFailingPod)),
+			cmp.Compare(a.Targets, b.Targets),
+			cmp.Compare(oldPerZone[b.Zone], oldPerZone[a.Zone]),
+			cmp.Compare(s.perZone[a.Zone], s.perZone[b.Zone]),
+			a.Launched.Compare(b.Launched),
+			cmp.Compare(a.ID, b.ID),
+		)
+	})
+}
+
+func boolToInt(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -1,28 +1,27 @@
 package pace
 
-// Retire returns the next actions for removing a group's old instances without replacing them. Up to maxSurge plus
-// maxUnavailable instances, and at least one, are drained and terminated at a time.
-func Retire(group Group) Batch {
+// Retire returns the next batch for removing a group's old instances without replacing them. Up to maxSurge plus
+// maxUnavailable instances, and at least one, are drained and terminated at a time. An empty one no longer counts.
+func Retire(group Group) (batch Batch) {
 	state := newGroupState(group)
-	limit := max(1, state.maxSurge+state.maxUnavailable)
+	free := max(1, state.maxSurge+state.maxUnavailable) - state.terminating
 
 	// Drains that have begun always continue, and count against the limit before any new one starts.
-	var actions []Action
 	for _, inst := range state.old {
 		if inst.Draining {
-			actions = append(actions, Action{Verb: Remove, Instance: inst.ID})
+			batch.Continue = append(batch.Continue, inst.ID)
+			free -= boolToInt(!inst.Empty)
 		}
 	}
 
 	for _, inst := range state.old {
-		inProgress := state.terminating + len(actions)
-		if !inst.Draining && inProgress < limit {
-			actions = append(actions, Action{Verb: Remove, Instance: inst.ID})
+		if !inst.Draining && len(batch.Start) < free {
+			batch.Start = append(batch.Start, inst.ID)
 		}
 	}
 
-	if len(actions) == 0 {
-		return Batch{Wait: state.terminationWait()}
+	if len(batch.Start)+len(batch.Continue) == 0 {
+		batch.Wait = state.terminationWait()
 	}
-	return Batch{Actions: actions}
+	return batch
 }

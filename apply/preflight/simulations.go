@@ -97,8 +97,8 @@ func (s simulations) addIndirectActions(in Input, change Change) {
 // addRolloutActions adds the actions that replacing the instances of a group requires.
 func (s simulations) addRolloutActions(in Input, change Change, group topology.AutoScalingGroup) {
 	if group.Role != topology.ControlPlane {
-		s.addForChange(in, change, "autoscaling:DetachInstances", "autoscaling:AttachInstances") // a rollback attaches them again
-		s.addActions(kindInstance, change, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:TerminateInstances")
+		s.addForChange(in, change, "autoscaling:DetachInstances", "autoscaling:SetInstanceProtection")
+		s.addActions(kindInstance, change, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:DeleteTags", "ec2:TerminateInstances")
 		return
 	}
 

@@ -103,6 +103,17 @@ func (w workers) terminateUnjoined() action.Advice {
 	return w.terminateWithinLimit(oldest)
 }
 
+// RemoveWorker returns the action that terminates a worker which never joined. A node that was briefly ready may have pods, so it is
+// drained like any other.
+func RemoveWorker(group input.Group, instance string) action.RemoveWorkers {
+	return action.RemoveWorkers{
+		Group:     group.Want,
+		Reason:    action.ForRepair,
+		Instances: []string{instance},
+		Before:    RecordTermination(group, instance).Actions,
+	}
+}
+
 // terminateWithinLimit advises terminating an instance that has not joined, or waiting for an operator if that is one too many.
 func (w workers) terminateWithinLimit(worker health.Worker) action.Advice {
 	if w.exceedsTerminationLimit(worker) {

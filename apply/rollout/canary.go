@@ -39,7 +39,7 @@ type Canary struct {
 // A FirstDrain shows whether evicted pods run on a group's new nodes. Until it has passed, the group drains one node at a time.
 type FirstDrain struct {
 	Instance string `json:"instance"`
-	// EndedAt is when the instance was first seen to be gone.
+	// EndedAt is when the instance was first seen to be empty or gone.
 	EndedAt time.Time `json:"endedAt,omitzero"`
 	Passed  bool      `json:"passed,omitempty"`
 }
@@ -115,13 +115,13 @@ func (canary *Canary) isAbandoned(a *assessment) bool {
 	return a.findGroup(canary.Group).Desired == 0 && IsEmpty(a.in, canary.Group)
 }
 
-// isReplaced reports whether the canary's old instance is gone, and its group has a validated replacement.
+// isReplaced reports whether the canary's old instance is empty or gone, and its group has a validated replacement.
 func (canary *Canary) isReplaced(a *assessment) bool {
-	if _, exists := a.instances[canary.Instance]; exists {
+	if a.runsPods(canary.Instance) {
 		return false
 	}
 
-	// If the old instance was detached before the record began, its replacement is in the baseline and is never validated.
+	// If the surge was launched before the record began, its replacement is in the baseline and is never validated.
 	if isShort := a.awaitGroupSize(a.findGroup(canary.Group), 0).IsSet(); !isShort {
 		return true
 	}
@@ -144,7 +144,7 @@ func (p *Probation) updateFirstDrains(a *assessment) {
 		switch {
 		case exists && !a.isDraining(drain.Instance):
 			delete(p.FirstDrains, group) // its node was returned to service
-		case !exists && !drain.Passed:
+		case !a.runsPods(drain.Instance) && !drain.Passed:
 			drain.EndedAt = cmp.Or(drain.EndedAt, a.in.At)
 			drain.Passed = !isMoving || a.in.At.Sub(drain.EndedAt) >= kube.StartupTime
 		}

@@ -14,8 +14,10 @@ import (
 func deleteResource(in Input, change diff.Change) action.Decision {
 	group, isGroup := change.Have.(topology.AutoScalingGroup)
 	switch {
+	case deletesWorkers(change) && len(change.Old) > 0:
+		return action.Wait(in.workerHold(change)).Then(action.Do(removeOld(change, group, nil, condition.Condition{})))
 	case deletesWorkers(change):
-		return action.Do(action.DeleteWorkers{Group: group, Hold: in.workerHold(change)})
+		return action.Do(action.CheckPause{}, action.DeleteWorkers{Group: group})
 	case isGroup:
 		return action.Do(action.CheckPause{}, action.DeleteGroup{Group: group.Name})
 	}
@@ -62,7 +64,7 @@ func awaitRemainingCapacity(in input.Cluster, change diff.Change) action.Decisio
 		return action.Decision{}
 	}
 
-	// For the group itself, apply/node checks the capacity before each batch.
+	// For the group itself, [State.SelectWorkers] checks the capacity before each batch.
 	if group == change.Ref {
 		return action.Decision{}
 	}

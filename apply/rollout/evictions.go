@@ -38,7 +38,7 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 
 	busy := map[string]bool{}
 	for other, instance := range e.instances {
-		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other)
+		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other) && e.runsPods(other)
 		if e.claimed[other] || drainsReadyWorker {
 			busy[instance.Owner().Name] = true
 		}

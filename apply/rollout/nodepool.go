@@ -27,7 +27,7 @@ func drainNodePool(in Input, state *State, change diff.Change) action.Decision {
 		return decision.ThenWait(addon.wait())
 	}
 
-	roll := action.RollWorkers{Group: pool, Hold: in.admit(admission.TakeOut, change)}
+	roll := removeOld(change, pool, nil, in.admit(admission.TakeOut, change))
 	return decision.Then(awaitRemainingCapacity(in.Cluster, change)).Then(action.Do(roll))
 }
 

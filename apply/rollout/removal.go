@@ -8,7 +8,9 @@ import (
 
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
 )
 
 // Removals compares the [Removal] of a record with one observation, and says when the next nodes may go.
@@ -92,6 +94,15 @@ func (r *Removals) Halt() condition.Condition {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.RemovalHalted, "why", removal.Halt.Reason, "confirm", request.ID).WithSince(removal.Halt.At)
+}
+
+// AwaitCapacity is [Removals.RequestCapacity] for a group that is deleted. One without a Ready node has nothing to hand over.
+func (r *Removals) AwaitCapacity(group topology.Ref) condition.Condition {
+	isReady := func(instance diff.OldInstance) bool { return r.node(instance.ID).Ready }
+	if r.in.Kubernetes.Nodes.Err == nil && !slices.ContainsFunc(r.in.Plan.Change(group).Surplus(), isReady) {
+		return condition.Condition{}
+	}
+	return r.RequestCapacity()
 }
 
 // RequestCapacity returns the zero condition if the remaining groups can take over from surplus nodes. The first request that has to

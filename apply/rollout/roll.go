@@ -33,7 +33,7 @@ func rollWorkers(in Input, state *State, change diff.Change, group topology.Auto
 	}
 
 	hold := in.admit(admission.TakeOut, change)
-	roll := action.Do(action.RollWorkers{Group: group, Hold: hold})
+	roll := action.Do(removeOld(change, group, nil, hold))
 	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, state, change)); wait.IsSet() {
 		return roll.ThenWait(wait)
 	}
@@ -50,7 +50,7 @@ func rollWorkers(in Input, state *State, change diff.Change, group topology.Auto
 func fixWorkers(in Input, change diff.Change, group topology.AutoScalingGroup) action.Decision {
 	return action.Wait(condition.First(in.admit(admission.Fix, change), in.PauseCheck)).
 		Then(prepareGroup(in, group)).
-		Then(action.Do(action.RollWorkers{Group: group, Only: in.Turn.Instances})).
+		Then(action.Do(removeOld(change, group, in.Turn.Instances, condition.Condition{}))).
 		ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers have been removed"))
 }
 

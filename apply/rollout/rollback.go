@@ -93,7 +93,7 @@ func rollBackWorkers(group input.WorkerGroup) action.Advice {
 
 	// A drain that has begun is finished in any case.
 	toReplace := listWorkersToRollBack(group)
-	isDraining := slices.ContainsFunc(toReplace, func(worker health.Worker) bool { return worker.Draining })
+	isDraining := slices.ContainsFunc(group.Instances, func(worker health.Worker) bool { return worker.Draining && slices.Contains(toReplace, worker.ID) })
 	oldVersionFailsToo := group.Health.Instance != ""
 	if oldVersionFailsToo && !isDraining {
 		return wait("new instances of version " + good + " are not healthy either, so no more are replaced: " + group.Health.Overdue)
@@ -128,17 +128,20 @@ func containWorkloadFailure(group input.Group) action.Advice {
 	return action.Advice{Verb: cmp.Or(advice.Verb, action.VerbWait), Reason: reason.WithSince(halt.At)}
 }
 
-// listWorkersToRollBack returns the instances that the rollback has yet to replace, or to attach to the group again.
-func listWorkersToRollBack(group input.WorkerGroup) (workers []health.Worker) {
+// listWorkersToRollBack returns the IDs of the instances that the rollback has yet to remove.
+func listWorkersToRollBack(group input.WorkerGroup) (ids []string) {
 	for _, worker := range group.Instances {
-		if worker.Leaving || slices.Contains(group.KeptInRollback, worker.ID) {
-			continue
-		}
-		if !worker.New || worker.Detached {
-			workers = append(workers, worker)
+		isKept := slices.Contains(group.KeptInRollback, worker.ID) && !worker.Detached
+		if !worker.Leaving && !isKept && (!worker.New || worker.Detached) {
+			ids = append(ids, worker.ID)
 		}
 	}
-	return workers
+
+	// The surge of an earlier rollout stays until that continues.
+	if len(ids) == 0 && len(group.KeptInRollback) == 0 {
+		return group.LeftFromSurge
+	}
+	return ids
 }
 
 // restoreTemplate returns the advice for a halted group until it launches the content that it rolls back to.

@@ -72,9 +72,9 @@ func (s *State) Summarize() Summary {
 	return summary
 }
 
-// ExplainWait adds detail to a wait for the first new instance to become healthy, or for room within the group's maxUnavailable:
+// explainWait adds detail to a wait for the first new instance to become healthy, or for room within the group's maxUnavailable:
 // it says what the group's new instances still lack. Other waits are returned unchanged.
-func (s *State) ExplainWait(group topology.Ref, wait condition.Condition) condition.Condition {
+func (s *State) explainWait(group topology.Ref, wait condition.Condition) condition.Condition {
 	if !wait.Is(condition.CanaryFirst, condition.PaceWaits) {
 		return wait
 	}

@@ -26,8 +26,6 @@ func (a *assessment) listMachines() map[string]groupstatus.Machine {
 		watch := a.subjects[id].watch
 		machines[id] = groupstatus.Machine{
 			IsUnvalidated:  !a.record.IsValidated(id),
-			IsValidating:   !a.record.IsValidated(id) && watch.Successes > 0,
-			IsIdle:         a.node(id).IsCordonedByOthers(),
 			IsWatched:      watch != nil,
 			RunsFailingPod: slices.ContainsFunc(a.ledger.PodsOn(a.node(id).Name), (*kube.Pod).IsCrashing),
 		}

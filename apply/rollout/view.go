@@ -68,6 +68,12 @@ func (v *view) node(id string) kube.Node { return v.nodes()[id] }
 // isDraining reports whether the drain of an instance has begun.
 func (v *view) isDraining(id string) bool { return !v.node(id).Draining.IsZero() }
 
+// runsPods reports whether an instance exists, and is not drained. An empty one only waits for its connections and volumes.
+func (v *view) runsPods(id string) bool {
+	instance, exists := v.instances[id]
+	return exists && (instance.Role == topology.ControlPlane || !v.node(id).IsEmpty())
+}
+
 // isIgnored reports whether quorate.dev/ignore-health lists the subject.
 func (v *view) isIgnored(id string) bool { return id != "" && slices.Contains(v.plan.ignored, id) }
 

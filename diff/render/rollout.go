@@ -73,8 +73,6 @@ type OutgoingInstance struct {
 	Zone string `json:"zone"`
 	// Reason is the reason for the replacement, worded to follow "it was".
 	Reason string `json:"why"`
-	// MayStay is set if a reverted rollout has detached the instance. It returns to its group unless its replacement already works.
-	MayStay bool `json:"mayStay,omitempty"`
 }
 
 // A Margin is how many members of an etcd cluster are healthy before, during and after a stage.
@@ -96,18 +94,6 @@ func (m Margin) String() string {
 
 // spare returns how many more members could fail during the stage before etcd loses quorum.
 func (m Margin) spare() int { return m.During - m.Majority }
-
-// countMayStay counts the instances that have [OutgoingInstance.MayStay].
-func (r Rollout) countMayStay() (count int) {
-	for _, stage := range r.Stages {
-		for _, instance := range stage.Instances {
-			if instance.MayStay {
-				count++
-			}
-		}
-	}
-	return count
-}
 
 // LowestMargin returns the member counts of the etcd cluster that comes closest to losing quorum during the rollout. It returns
 // false if the rollout affects no etcd member.

@@ -100,9 +100,6 @@ func (p Plan) replacesLine() string {
 	}
 
 	text := strings.Join(parts, ", then ") + "."
-	if spares := p.Rollout.countMayStay(); spares > 0 {
-		text += fmt.Sprintf(" %d of them may stay, if their replacements do not work yet.", spares)
-	}
 	if p.Rollout.Seconds > 0 {
 		text += " Takes " + FormatEstimate(p.Rollout.Seconds) + "."
 	}

@@ -12,8 +12,8 @@ const (
 	// MaxAttachedBalancers is for attaching target groups or Classic load balancers to a group, and for detaching them (Auto
 	// Scaling User Guide, "Quotas").
 	MaxAttachedBalancers = 10
-	// MaxDetachedInstances is for Auto Scaling's DetachInstances (API reference, InstanceIds).
-	MaxDetachedInstances = 20
+	// MaxProtectedInstances is for Auto Scaling's SetInstanceProtection (API reference, InstanceIds).
+	MaxProtectedInstances = 50
 	// MaxGroupTagChanges is for setting or deleting tags of a group (Auto Scaling User Guide, "Tag naming and usage restrictions").
 	MaxGroupTagChanges = 25
 	// MaxTagARNs is for Elastic Load Balancing's DescribeTags (API reference, ResourceArns).

@@ -64,7 +64,7 @@ var disruptive = []string{
 var harmless = strings.Fields(`
 	AddClientIDToOpenIDConnectProvider AddRoleToInstanceProfile AddTags AllocateAddress ApplySecurityGroupsToLoadBalancer
 	AssociateDhcpOptions AssociateRouteTable AssociateSubnetCidrBlock AssociateVPCWithHostedZone AssociateVpcCidrBlock
-	AttachInstances AttachInternetGateway AttachLoadBalancerToSubnets AttachRolePolicy AuthorizeSecurityGroupEgress
+	AttachInternetGateway AttachLoadBalancerToSubnets AttachRolePolicy AuthorizeSecurityGroupEgress
 	AuthorizeSecurityGroupIngress ChangeResourceRecordSets ConfigureHealthCheck CreateAutoScalingGroup CreateDhcpOptions
 	CreateEgressOnlyInternetGateway CreateInstanceProfile CreateInternetGateway CreateLaunchTemplate CreateLaunchTemplateVersion
 	CreateListener CreateLoadBalancer CreateLoadBalancerListeners CreateNatGateway CreateOpenIDConnectProvider
@@ -94,6 +94,7 @@ var conditional = map[string]func(input any, group asgtypes.AutoScalingGroup) bo
 	"AttachLoadBalancers":            ignoresBalancerHealth,
 	"ResumeProcesses":                resumesOnlyLaunches,
 	"DeleteLifecycleHook":            releasesNoInstance,
+	"SetInstanceProtection":          freesNoExtraInstance,
 }
 
 // isHarmlessNow reports whether a [Conditional] call is harmless given the current state of its Auto Scaling group. It
@@ -180,4 +181,15 @@ func releasesNoInstance(_ any, group asgtypes.AutoScalingGroup) bool {
 	return !slices.ContainsFunc(group.Instances, func(i asgtypes.Instance) bool {
 		return strings.HasSuffix(string(i.LifecycleState), ":Wait")
 	})
+}
+
+// freesNoExtraInstance reports whether a SetInstanceProtection call adds protection, or the group has no more instances than it wants.
+func freesNoExtraInstance(input any, group asgtypes.AutoScalingGroup) bool {
+	active := 0
+	for _, instance := range group.Instances {
+		if state := string(instance.LifecycleState); state == "InService" || strings.HasPrefix(state, "Pending") {
+			active++
+		}
+	}
+	return aws.ToBool(input.(*autoscaling.SetInstanceProtectionInput).ProtectedFromScaleIn) || active <= int(aws.ToInt32(group.DesiredCapacity))
 }

@@ -46,6 +46,9 @@ type Node struct {
 	// may be watching from a revision far in the future. It then reports Ready, but neither starts nor stops pods.
 	Stale bool
 
+	// Volumes counts the persistent volumes that are attached to it.
+	Volumes int
+
 	// Labels and Taints are those of the Node object. Callers must not modify them.
 	Labels map[string]string
 	Taints []corev1.Taint
@@ -59,6 +62,9 @@ type Node struct {
 	// FormatErr is set if a newer release has annotated the node. A kubelet can forge that, so it protects only this node.
 	FormatErr error
 }
+
+// IsEmpty reports whether Quorate's drain has ended, and the node has taken no pod since.
+func (n Node) IsEmpty() bool { return !n.Draining.IsZero() && !n.DrainedAt.IsZero() && !n.Schedulable }
 
 // IsScaleDownDisabled reports whether a user has told the cluster autoscaler to keep the node.
 func (n Node) IsScaleDownDisabled() bool { return n.HadBeforeDrain(ScaleDownDisabledAnnotation) }

@@ -14,8 +14,12 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// Cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down. It evicts nothing.
-func (c Cluster) Cordon(ctx context.Context, node kube.Node) error { return c.cordon(ctx, &node) }
+// Cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down. It evicts nothing, and
+// returns the node as it is afterwards.
+func (c Cluster) Cordon(ctx context.Context, node kube.Node) (kube.Node, error) {
+	err := c.cordon(ctx, &node)
+	return node, err
+}
 
 // cordon is like [Cluster.Cordon], and updates *node to match. It does nothing if the drain has cordoned the node already. The
 // drain's start time is recorded only once.

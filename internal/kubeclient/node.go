@@ -108,6 +108,7 @@ func convertNode(n corev1.Node) kube.Node {
 		Schedulable: !n.Spec.Unschedulable,
 		Version:     n.Status.NodeInfo.KubeletVersion,
 		Reason:      "its kubelet has not reported yet",
+		Volumes:     len(n.Status.VolumesAttached),
 		Labels:      n.Labels,
 		Taints:      n.Spec.Taints,
 		MilliCPU:    n.Status.Allocatable.Cpu().MilliValue(),

@@ -143,13 +143,14 @@ var applyGrants = []grant{
 		resources:  taggedServiceARNs,
 		conditions: requireClusterTag("aws:ResourceTag"),
 		actions: `
-		autoscaling:AttachInstances autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers
+		autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers
 		autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup autoscaling:CreateOrUpdateTags
 		autoscaling:DeleteAutoScalingGroup autoscaling:DeleteLifecycleHook autoscaling:DeletePolicy autoscaling:DeleteTags
 		autoscaling:DeleteWarmPool autoscaling:DetachInstances autoscaling:DetachLoadBalancerTargetGroups
 		autoscaling:DetachLoadBalancers autoscaling:DisableMetricsCollection autoscaling:EnableMetricsCollection
 		autoscaling:PutLifecycleHook autoscaling:PutScalingPolicy autoscaling:PutWarmPool autoscaling:ResumeProcesses
-		autoscaling:SuspendProcesses autoscaling:TerminateInstanceInAutoScalingGroup autoscaling:UpdateAutoScalingGroup
+		autoscaling:SetInstanceProtection autoscaling:SuspendProcesses
+		autoscaling:TerminateInstanceInAutoScalingGroup autoscaling:UpdateAutoScalingGroup
 		ec2:AssociateDhcpOptions ec2:AssociateRouteTable ec2:AssociateSubnetCidrBlock ec2:AssociateVpcCidrBlock
 		ec2:AttachInternetGateway ec2:AuthorizeSecurityGroupEgress ec2:AuthorizeSecurityGroupIngress
 		ec2:CreateEgressOnlyInternetGateway ec2:CreateLaunchTemplateVersion ec2:CreateNatGateway ec2:CreateRoute

@@ -174,7 +174,7 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 		Unjoined:         d.nodes.findUnjoined(target.state.Instances),
 		TemplateVersions: target.state.Facts.TemplateVersions,
 		InRollout:        findGroupsInRollout(target.state),
-		Surges:           findSurges(target.state),
+		Extra:            countExtra(target.state),
 		Drifted:          d.nodes.drifted,
 		Usefulness:       d.nodes.rankUsefulness(),
 		Deferred:         target.Deferred,
@@ -200,15 +200,13 @@ func findGroupsInRollout(state actual.State) map[topology.Ref]bool {
 	return groups
 }
 
-// findSurges returns [diff.Policy.Surges].
-func findSurges(state actual.State) map[topology.Ref]topology.Surge {
-	surges := map[topology.Ref]topology.Surge{}
-	for group := range state.Facts.Marks {
-		if count := state.CountSurge(group); count > 0 {
-			surges[group] = topology.Surge{Size: state.SizeOf(group), Count: count}
-		}
+// countExtra returns [diff.Policy.Extra].
+func countExtra(state actual.State) map[topology.Ref]int {
+	extra := map[topology.Ref]int{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
+		extra[group.Ref()] = state.CountExtra(group.Ref())
 	}
-	return surges
+	return extra
 }
 
 // compare makes the target that of the draft, computes the differences, and refuses those that cannot be applied.

@@ -103,10 +103,9 @@ func describeStage(planned Planned, step order.Step, group topology.InstanceGrou
 		}
 
 		stage.Instances = append(stage.Instances, render.OutgoingInstance{
-			ID:      old.ID,
-			Zone:    old.Zone,
-			Reason:  old.Reason,
-			MayStay: old.OnlyDetached && planned.State.MayReattach(old.Instance),
+			ID:     old.ID,
+			Zone:   old.Zone,
+			Reason: old.Reason,
 		})
 	}
 	slices.SortFunc(stage.Instances, func(a, b render.OutgoingInstance) int {

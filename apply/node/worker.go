@@ -1,0 +1,256 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+const (
+	// postDrainDelay is the default of kops rolling-update --post-drain-delay.
+	postDrainDelay = 5 * time.Second
+	// deregistrationLimit is how long a controller may take to deregister a node. The cloud controller reacts to the node's label at
+	// once, and retries at least every 100 seconds.
+	deregistrationLimit = 2 * time.Minute
+	// detachmentLimit is how long the volumes of a drained node may take to detach. It is half of the six minutes that the next pod
+	// would wait otherwise (maxWaitForUnmountDuration of kube-controller-manager). The volume of a DaemonSet never detaches.
+	detachmentLimit = 3 * time.Minute
+)
+
+// A Worker holds the current facts about one instance that leaves a group without etcd members. Rollouts, rollbacks, scale-downs,
+// deletions and repairs differ only in these facts.
+type Worker struct {
+	topology.Instance
+	// Node is zero if the instance has not joined, and without access to Kubernetes.
+	Node     kube.Node
+	Settings topology.RollingUpdate
+	Now      time.Time
+	// Targets has its registrations with load balancers.
+	Targets []Target
+
+	// Unreplaced is set if the group launches no successor for it. Surplus is also set if that is because the group shrinks.
+	Unreplaced, Surplus bool
+
+	// MustReturn is set if the node returns to service, and Stall if that is because the work has made no progress in time.
+	MustReturn bool
+	Stall      condition.Condition
+	// MayPostpone is set if other nodes go first in case its drain is blocked.
+	MayPostpone bool
+	// Paused is set if no further node may be taken out, so that a drain which is stuck would stay so.
+	Paused bool
+
+	// UnknownPods is why the cluster's pods are unknown. Any pod on the node might then be a last replica.
+	UnknownPods condition.Condition
+	// Keep has the pods that its drain must leave for now. KeptFor is the failure of their workloads that they wait for, if any.
+	Keep    kube.KeptPods
+	KeptFor condition.Condition
+	// AwaitsFix is set if a later commit replaces the nodes that were to take its pods.
+	AwaitsFix bool
+	// EvictedPods is set until the pods that a scale-down or a rollback has evicted from it run again.
+	EvictedPods condition.Condition
+	// LastAdvance is how long after the start of its drain a pod last left the node.
+	LastAdvance time.Duration
+
+	// Progress is what this reconcile's step of the drain has left on the node. Drained is set once that step has been made.
+	Progress kubeclient.Progress
+	Drained  bool
+	// The other moves that this reconcile has made. Refused is why the gate, or AWS, has put one off.
+	Released, Terminated bool
+	Refused              condition.Condition
+}
+
+// A Target is the registration of a worker with a load balancer.
+type Target struct {
+	Balancer actual.Balancer
+	// State is empty if the load balancer cannot be read.
+	State actual.TargetState
+}
+
+// The verbs that only workers have. They also use [Deregister], [Drain], [Terminate] and [Release].
+const (
+	// Cordon keeps new pods off the node, and tells the controllers of Services to deregister it.
+	Cordon Verb = "cordon"
+	// MakeRoom detaches an empty instance, so that its group launches the successor before the termination.
+	MakeRoom Verb = "make room"
+)
+
+// Next returns the next move. The caller executes it, which updates the facts, and calls Next again. The process may die after any
+// move: the next one continues from what AWS and Kubernetes report.
+func (w Worker) Next() Move {
+	switch {
+	case w.Refused.IsSet():
+		return Move{Wait: w.Refused}
+	case w.Terminated && w.Surplus:
+		return Move{Wait: condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", w.Owner())}
+	case w.Terminated:
+		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)}
+	case w.Released:
+		why := cmp.Or(w.Progress.Describe(), "it is schedulable again")
+		return Move{Wait: condition.First(w.Stall, condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", why))}
+	case w.MustReturn, w.Paused && w.EvictedPods.Is(condition.HealthPending):
+		return Move{Verb: Release}
+	case w.Node.Name == "":
+		return Move{Verb: Terminate}
+	case w.Node.Draining.IsZero() || w.Node.Schedulable:
+		return Move{Verb: Cordon} // first, because that is how a later reconcile finds the node to register it again
+	case slices.ContainsFunc(w.Targets, Target.needsDeregistration):
+		return Move{Verb: Deregister}
+	case !w.Node.IsEmpty():
+		return w.nextToDrain()
+	}
+	return w.nextToTerminate()
+}
+
+// nextToDrain returns the next move for a cordoned node that may still have pods.
+func (w Worker) nextToDrain() Move {
+	// As in kops, no pod is evicted while a load balancer of the group may still send it requests.
+	progress := w.Progress
+	for _, target := range w.Targets {
+		switch {
+		case target.Balancer.IsOfService(), w.isForced():
+			continue
+		case target.Balancer.Err != nil && !hasDrainedFor(w.Node, deregistrationLimit, w.Now):
+			left := "cannot read its connections from " + target.Balancer.Name() + ": " + awscall.Explain(target.Balancer.Err)
+			return Move{Wait: condition.Of(condition.InstanceDraining, "instance", w.ID, "zone", w.Zone, "left", left, "remedy", "")}
+		case target.State.IsDraining():
+			progress.Balancer = target.Balancer.Name()
+		}
+	}
+
+	if progress.Balancer == "" && !w.Drained {
+		if w.UnknownPods.IsSet() && w.ProtectsPods() {
+			return Move{Wait: w.UnknownPods}
+		}
+		return Move{Verb: Drain}
+	}
+
+	// A node that is not Ready answers no request, and unmounts no volume.
+	if progress.IsDrained() && !w.Node.Ready {
+		return w.nextToTerminate()
+	}
+	if progress.IsDrained() {
+		return Move{Wait: w.awaitPostDrainDelay(progress.DrainedAt, w.Now.Add(postDrainDelay))}
+	}
+
+	isStalled := w.HasStalled()
+	if isStalled {
+		progress = flagOverdue(progress, w.Node, w.Settings)
+	}
+
+	// A budget that only spaces evictions out is no reason to try another node.
+	keepsPods := len(progress.Kept.All()) > 0
+	isRefused := keepsPods || len(progress.Blocked) > 0
+	isBlocked := progress.BlockedForever || (isRefused && isStalled) || (keepsPods && w.AwaitsFix)
+	if (w.MayPostpone && isBlocked) || (w.Paused && progress.IsStuck()) {
+		return Move{Verb: Release}
+	}
+	return Move{Wait: condition.First(w.KeptFor, progress.WaitCondition(w.ID, w.Zone))}
+}
+
+// nextToTerminate returns the next move for a node without pods. It ends once its connections and its volumes have left it.
+func (w Worker) nextToTerminate() Move {
+	if w.Node.Ready && !w.isForced() {
+		wait := w.awaitDeparture()
+
+		// Like a terminating pod of a Deployment, it no longer counts. Its successor boots while it waits.
+		if wait.IsSet() && !w.Unreplaced && !w.Group.IsZero() {
+			return Move{Verb: MakeRoom}
+		}
+		if wait.IsSet() {
+			return Move{Wait: wait}
+		}
+		if end := w.Node.DrainedAt.Add(postDrainDelay); w.Now.Before(end) {
+			return Move{Wait: w.awaitPostDrainDelay(w.Node.DrainedAt, end)}
+		}
+	}
+
+	// A surplus node is the way back for its pods, until they run elsewhere. A rollout cannot wait like that, because a pod may need
+	// the node's successor.
+	if w.Surplus && w.EvictedPods.IsSet() {
+		return Move{Wait: w.EvictedPods}
+	}
+	return Move{Verb: Terminate}
+}
+
+// awaitDeparture returns what has yet to leave an empty node, or zero. Its cordon has told the controllers of Services to deregister it,
+// and Kubernetes detaches the volumes. Quorate only watches both, for a limited time.
+func (w Worker) awaitDeparture() condition.Condition {
+	var waits []condition.Condition
+	waitUpTo := func(limit time.Duration, why string) {
+		if end := w.Node.DrainedAt.Add(limit); w.Now.Before(end) {
+			waits = append(waits, condition.Of(condition.InstanceDeregistering, "instance", w.ID, "why", why).WithPeriod(w.Node.DrainedAt, end))
+		}
+	}
+
+	for _, target := range w.Targets {
+		switch {
+		case !target.Balancer.IsOfService(), target.State == actual.TargetUnused:
+			continue
+		case target.Balancer.Err != nil:
+			waitUpTo(deregistrationLimit, "cannot read the load balancers of Services: "+awscall.Explain(target.Balancer.Err))
+		case target.State.IsDraining():
+			waitUpTo(w.Settings.RecoveryLimit(), "its connections from "+target.Balancer.Name()+" are draining")
+		default:
+			waitUpTo(deregistrationLimit, "it is still a target of "+target.Balancer.Name())
+		}
+	}
+
+	if w.Node.Volumes > 0 {
+		waitUpTo(detachmentLimit, "it still has "+printable.Count(w.Node.Volumes, "attached volume", "attached volumes"))
+	}
+	return condition.First(waits...)
+}
+
+func (w Worker) awaitPostDrainDelay(since, until time.Time) condition.Condition {
+	why := "Quorate waits " + printable.Duration(postDrainDelay) + " after a drain, as kops does"
+	return condition.Of(condition.InstanceDeregistering, "instance", w.ID, "why", why).WithPeriod(since, until)
+}
+
+// ProtectsPods reports whether its drain may keep pods until others are ready. The kubelet of any other node may never stop an evicted
+// pod, so waiting for the successor could take for ever.
+func (w Worker) ProtectsPods() bool { return w.Node.Ready && !w.Node.Stale }
+
+// HasStalled reports whether no pod has left the draining node for quorate.dev/ready-within. The nodes of a batch share the waves of
+// their workloads, so one that only waits for those can stand still for long while all is well.
+func (w Worker) HasStalled() bool {
+	progress := w.Progress
+	onlyAwaitsWave := len(progress.Kept.LaterWaves) > 0 && len(progress.Blocked)+len(progress.Lingering) == 0
+	if w.Node.IsEmpty() || (onlyAwaitsWave && !w.KeptFor.Is(condition.HealthRegressed)) {
+		return false
+	}
+	return hasDrainedFor(w.Node, w.LastAdvance+w.Settings.RecoveryLimit(), w.Now)
+}
+
+func (w Worker) isForced() bool { return hasDrainedFor(w.Node, w.Settings.ForceAfter, w.Now) }
+
+// needsDeregistration reports whether Quorate has yet to take the instance out of a load balancer of its group.
+func (t Target) needsDeregistration() bool {
+	return !t.Balancer.IsOfService() && t.State != "" && !t.State.IsDraining()
+}
+
+// flagOverdue returns the progress of a drain that has stalled. It sets Overdue if an operator must act, and otherwise the time by
+// which the drain ends.
+func flagOverdue(progress kubeclient.Progress, node kube.Node, settings topology.RollingUpdate) kubeclient.Progress {
+	switch {
+	case settings.ForceAfter > 0:
+		progress.EndsBy = node.Draining.Add(settings.ForceAfter)
+	case progress.EndsByItself():
+		progress.EndsBy = progress.GraceEnds
+	default:
+		progress.Overdue = true
+	}
+	return progress
+}
+
+// hasDrainedFor reports whether the node has been draining for at least d. It returns false if d is zero.
+func hasDrainedFor(node kube.Node, d time.Duration, now time.Time) bool {
+	return d > 0 && !node.Draining.IsZero() && now.Sub(node.Draining) >= d
+}

@@ -1,0 +1,190 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/topology"
+)
+
+// NewWorker returns the facts about an instance that the observation has. The caller adds what the operation has decided.
+func (r *Remover) NewWorker(instance topology.Instance) *Worker {
+	w := &Worker{
+		Instance:    instance,
+		Node:        r.in.Kubernetes.Nodes.ByInstance[instance.ID],
+		Settings:    r.in.Rolling[instance.Owner()],
+		Now:         r.cfg.Now(),
+		Paused:      r.in.Paused.IsSet(),
+		LastAdvance: r.in.Limits.DrainAdvanced[instance.ID],
+	}
+	w.Node.Stale = r.in.PredatesRestore(instance)
+
+	for _, balancer := range r.in.Balancers {
+		// With ELB health checks, Auto Scaling would terminate a deregistered instance in the middle of its drain.
+		if !balancer.IsOfService() && r.in.Facts.UsesBalancerHealth[instance.Group] {
+			continue
+		}
+
+		state, isTarget := balancer.Targets[instance.ID]
+		if (isTarget || balancer.Err != nil) && balancer.MayTarget(instance.Owner()) {
+			w.Targets = append(w.Targets, Target{Balancer: balancer, State: state})
+		}
+	}
+	return w
+}
+
+// MoveWorkers makes the same move for several workers of a group at once, and records its effect in their facts. A move that the
+// gate or AWS puts off sets [Worker.Refused], and holds up no other worker.
+func (r *Remover) MoveWorkers(ctx context.Context, verb Verb, workers []*Worker) error {
+	if verb == Terminate {
+		return r.terminateWorkers(ctx, workers)
+	}
+
+	return r.forEachWorker(ctx, verb, workers, func(ctx context.Context, w *Worker) error {
+		switch verb {
+		case Cordon:
+			return r.cordonWorker(ctx, w)
+		case Deregister:
+			return r.deregisterWorker(ctx, w)
+		case Drain:
+			return r.drainWorker(ctx, w)
+		case MakeRoom:
+			return r.detachWorker(ctx, w)
+		case Release:
+			return r.releaseWorker(ctx, w)
+		default:
+			return fmt.Errorf("unknown move %q for a worker", verb)
+		}
+	})
+}
+
+// forEachWorker calls move with a context in which the gate decides each disruptive call for that worker.
+func (r *Remover) forEachWorker(ctx context.Context, verb Verb, workers []*Worker, move func(context.Context, *Worker) error) error {
+	return forEach(workers, func(_ int, w *Worker) error {
+		err := move(r.cfg.Gate.WithPermits(ctx, disruption.Finish, w.Owner(), w.ID), w)
+		if condition.IsWait(err) {
+			w.Refused = condition.WaitReason(err)
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("%s %s: %w", verb, w.ID, err)
+		}
+		return nil
+	})
+}
+
+func (r *Remover) cordonWorker(ctx context.Context, w *Worker) (err error) {
+	w.Node, err = r.cfg.Kubernetes.Cordon(ctx, w.Node)
+	return err
+}
+
+// deregisterWorker deregisters a worker from the load balancers of its group. If Quorate may not change one, it is skipped: Auto
+// Scaling deregisters the instance at termination.
+func (r *Remover) deregisterWorker(ctx context.Context, w *Worker) error {
+	for i, target := range w.Targets {
+		if !target.needsDeregistration() {
+			continue
+		}
+
+		err := r.aws.deregister(ctx, target.Balancer.Kind(), target.Balancer.ID, w.ID)
+		switch {
+		case isDenied(err):
+			w.Targets[i].State = ""
+		case err != nil:
+			return fmt.Errorf("from %s: %w", target.Balancer.Name(), err)
+		default:
+			w.Targets[i].State = actual.TargetDraining
+		}
+	}
+	return nil
+}
+
+// drainWorker evicts the pods that may leave now.
+func (r *Remover) drainWorker(ctx context.Context, w *Worker) (err error) {
+	w.Drained = true
+	w.Progress, err = r.drainNode(ctx, w.Owner(), w.Node, w.Keep)
+	if err != nil || !w.Progress.IsDrained() || !w.Node.Ready {
+		return err
+	}
+
+	w.Progress.DrainedAt, err = r.cfg.Kubernetes.RecordDrained(ctx, w.Node)
+	return err
+}
+
+// drainNode advances the drain of a node of any role, and returns what is left.
+func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep kube.KeptPods) (kubeclient.Progress, error) {
+	settings := r.in.Rolling[group]
+	return r.cfg.Kubernetes.Drain(ctx, node, kubeclient.DrainOptions{
+		Unmanaged:  settings.Unmanaged,
+		ForceAfter: settings.ForceAfter,
+		Keep:       keep,
+		Cache:      &r.drainCache,
+	})
+}
+
+// detachWorker takes a worker out of its group, which then launches the successor. The tag comes first: without it, the instance would
+// keep running, and neither Quorate nor an operator would know why.
+func (r *Remover) detachWorker(ctx context.Context, w *Worker) error {
+	if err := r.groups.TagInstance(ctx, w.ID, topology.TagDetachedFrom, w.Group.Name); err != nil {
+		return fmt.Errorf("record its group: %w", err)
+	}
+	if err := r.aws.detach(ctx, w.Group.Name, w.ID); err != nil {
+		return err
+	}
+
+	w.Detached, w.Group = w.Group, topology.Ref{}
+	return nil
+}
+
+// releaseWorker returns a worker to service, and marks it for a later attempt.
+func (r *Remover) releaseWorker(ctx context.Context, w *Worker) error {
+	w.Released = true
+	if err := r.registerWorker(ctx, w.Instance); err != nil {
+		return err
+	}
+	return r.cfg.Kubernetes.PostponeDrain(ctx, w.Node)
+}
+
+// registerWorker registers an instance that returns to service with the load balancers of its group.
+func (r *Remover) registerWorker(ctx context.Context, instance topology.Instance) error {
+	group, _ := topology.Find[topology.AutoScalingGroup](r.in.Have(), instance.Owner())
+	for _, ref := range group.Balancers() {
+		id, _ := r.in.Bindings.ID(ref)
+		resolved := topology.Ref{Kind: actual.Balancer{ID: id}.Kind(), Name: ref.Name}
+
+		err := r.cfg.Resources.Balancers.WithBindings(topology.Bindings{resolved: id}).Register(ctx, resolved, instance.ID)
+		if err != nil && !isDenied(err) {
+			return fmt.Errorf("register %s with %s: %w", instance.ID, actual.BalancerName(ref), err)
+		}
+	}
+	return nil
+}
+
+// terminateWorkers is the only place that terminates a worker, apart from the operations that must skip the drain.
+func (r *Remover) terminateWorkers(ctx context.Context, workers []*Worker) error {
+	unreplaced := slices.DeleteFunc(slices.Clone(workers), func(w *Worker) bool { return !w.Unreplaced || w.Group.IsZero() })
+	lowering, err := r.prepareToShrink(ctx, unreplaced)
+	if err != nil {
+		return err
+	}
+
+	return r.forEachWorker(ctx, Terminate, workers, func(ctx context.Context, w *Worker) (err error) {
+		if w.Group.IsZero() {
+			err = r.aws.terminateInEC2(ctx, w.ID)
+		} else {
+			err = r.aws.terminateInGroup(ctx, w.ID, capacityChange(slices.Contains(lowering, w)))
+		}
+
+		w.Terminated = err == nil
+		return err
+	})
+}
+
+func isDenied(err error) bool { return awscall.Code(err) == "AccessDenied" }

@@ -1,0 +1,64 @@
+package pace
+
+import (
+	"maps"
+	"slices"
+)
+
+// wantedSurge returns how many instances the group should have beyond its size, once those in ending are gone.
+//
+// An instance that waits for its connections does not count against maxSurge, so that the next successor boots meanwhile. With the
+// defaults of AWS, each takes five minutes.
+func (s groupState) wantedSurge(ending []string) int {
+	due := s.listDue(ending)
+
+	surge := s.maxSurge
+	for _, inst := range s.old {
+		surge -= boolToInt(inst.Detached && !inst.Empty)
+	}
+	for _, inst := range due {
+		surge += boolToInt(inst.Deregistering && s.maxSurge > 0)
+	}
+	return max(0, min(surge, len(due)))
+}
+
+// listDue returns the old members that still run pods, and so need a successor before they go. It leaves out those in ending.
+func (s groupState) listDue(ending []string) []Instance {
+	return slices.DeleteFunc(slices.Clone(s.old), func(inst Instance) bool {
+		return !inst.isMember() || !inst.Ready || inst.Empty || slices.Contains(ending, inst.ID)
+	})
+}
+
+// SelectUnreplaced returns those of the instances in ending that get no replacement, because the surge has launched their successors
+// already. The surge is kept while other old instances need it.
+//
+// An instance does not qualify if that would leave its zone two short of another. Auto Scaling would rebalance the zones, and
+// terminate a node without a drain. Such an instance is replaced, and the next plan removes one from the zone that is too large.
+func SelectUnreplaced(group Group, ending []string) (ids []string) {
+	state := newGroupState(group)
+	spare := state.Raised - state.wantedSurge(ending)
+
+	// At the end of a rollout no old instance gets a replacement, so only the zones of the others matter.
+	perZone := maps.Clone(state.perZone)
+	if due := state.listDue(ending); state.Raised > len(due) {
+		for _, inst := range due {
+			perZone[inst.Zone]--
+		}
+	}
+
+	candidates := slices.DeleteFunc(slices.Clone(state.old), func(inst Instance) bool {
+		return !inst.isMember() || !slices.Contains(ending, inst.ID)
+	})
+	for len(ids) < spare && len(candidates) > 0 {
+		largest := slices.Max(slices.Collect(maps.Values(perZone)))
+		i := slices.IndexFunc(candidates, func(inst Instance) bool { return perZone[inst.Zone] == largest })
+		if i < 0 {
+			break
+		}
+
+		ids = append(ids, candidates[i].ID)
+		perZone[candidates[i].Zone]--
+		candidates = slices.Delete(candidates, i, i+1)
+	}
+	return ids
+}

@@ -1,0 +1,263 @@
+package rollout
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/availability"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// removeOld returns the action that removes a group's old instances, or only those with the given IDs. If the plan also shrinks the
+// group, the surplus instances go first, because they need no replacements.
+func removeOld(change diff.Change, group topology.InstanceGroup, only []string, hold condition.Condition) action.RemoveWorkers {
+	var replaced, surplus []string
+	isSurplusDue := false
+	for _, old := range change.Old {
+		isDue := len(only) == 0 || slices.Contains(only, old.ID)
+		if isDue {
+			replaced = append(replaced, old.ID)
+		}
+		if old.Surplus {
+			surplus = append(surplus, old.ID)
+			isSurplusDue = isSurplusDue || isDue
+		}
+	}
+
+	if isSurplusDue {
+		return action.RemoveWorkers{Group: group, Reason: action.ForScaleDown, Instances: surplus, Hold: hold}
+	}
+	return action.RemoveWorkers{Group: group, Reason: action.ForRollout, Instances: replaced, Hold: hold}
+}
+
+// A WorkerBatch is what the pace and the cluster's health let one group do now. The gate has yet to agree.
+type WorkerBatch struct {
+	pace.Batch
+	// Group is what the pace has decided from.
+	Group pace.Group
+	// Phase says whether a pause stops the drains that begin.
+	Phase disruption.Phase
+	// HasNewNode is set if the group has a validated node that stays.
+	HasNewNode bool
+}
+
+// SelectWorkers returns which of the workers that are to be removed go now.
+func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) WorkerBatch {
+	ref := remove.Group.Ref()
+	group := describePace(in, remove)
+	batch := WorkerBatch{Group: group, Phase: disruption.Start}
+
+	takesWorkingNode := false
+	for _, instance := range group.Instances {
+		works := instance.Ready && !instance.Validating
+		takesWorkingNode = takesWorkingNode || (works && instance.Old && !instance.Detached)
+		batch.HasNewNode = batch.HasNewNode || (works && !instance.Old)
+	}
+
+	switch remove.Reason {
+	case action.ForRollout:
+		batch.Batch = pace.Next(group)
+	case action.ForRollback:
+		batch.Batch = pace.Next(group)
+		if !takesWorkingNode {
+			batch.Phase = disruption.Repair // a pause stops only the replacement of nodes that work
+		}
+	case action.ForScaleDown:
+		// The nodes of a halted scale-down return to service, because nothing works on them.
+		if halt := s.Removals.Halt(); halt.IsSet() {
+			return WorkerBatch{Batch: pace.Batch{Wait: halt}}
+		}
+		batch.Batch = pace.Retire(group)
+	case action.ForRepair:
+		group.Settings = topology.RollingUpdate{MaxUnavailable: topology.Count{N: len(group.Instances)}}
+		batch.Batch = pace.Retire(group)
+	}
+	batch.Wait = s.explainWait(ref, batch.Wait)
+
+	// What the cluster's health holds back is a better reason than the pace.
+	batch.Start = slices.DeleteFunc(batch.Start, func(id string) bool {
+		wait := s.awaitStart(in, remove, findInstance(group, id))
+		batch.Wait = condition.First(wait, batch.Wait)
+		return wait.IsSet()
+	})
+
+	if batch.Surge > 0 {
+		if wait := s.awaitSurge(in, remove); wait.IsSet() {
+			batch.Surge = 0
+			batch.Wait = wait
+		}
+	}
+	return batch
+}
+
+// describePace returns a group as apply/pace sees it.
+func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
+	ref := remove.Group.Ref()
+	now := availability.Observe(in)
+	group := pace.Group{
+		Desired:     now.Groups[ref].Size,
+		Settings:    in.Rolling[ref],
+		CanarySpent: remove.Reason == action.ForRollout && in.Limits.Groups[ref].CanarySpent,
+		CannotSurge: ref.Kind != topology.KindAutoScalingGroup,
+	}
+
+	// After kops update cluster, protected instances outlast the desired capacity that was raised for them.
+	if !group.CannotSurge {
+		group.Raised = max(0, in.Facts.Desired[ref]-group.Desired, len(topology.ActiveInstances(ref, in.Instances))-group.Desired)
+	}
+
+	runsQuorate := map[string]bool{}
+	for _, pod := range in.Kubernetes.Pods {
+		runsQuorate[pod.Node] = runsQuorate[pod.Node] || (pod.RunsQuorate && pod.Node != "")
+	}
+
+	for _, instance := range in.InstancesOf(ref) {
+		node := in.Kubernetes.Nodes.ByInstance[instance.ID]
+		isDue := slices.Contains(remove.Instances, instance.ID)
+		waits := !isDue && remove.Reason == action.ForRollout && diff.ContainsInstance(in.Plan.Change(ref).Old, instance)
+
+		// What Karpenter removes by itself is no part of the rollout.
+		if group.CannotSurge && (instance.IsGone() || (node.Deleting && !isDue)) {
+			continue
+		}
+
+		worker := now.Workers[instance.ID]
+		described := pace.Instance{
+			ID:            instance.ID,
+			Zone:          instance.Zone,
+			Launched:      instance.Launched,
+			Old:           isDue || waits,
+			Waits:         waits,
+			Ready:         worker.Ready,
+			Validating:    worker.Ready && node.Ready && in.Machines[instance.ID].IsUnvalidated,
+			Cordoned:      worker.Cordoned,
+			HasFailingPod: in.Machines[instance.ID].RunsFailingPod,
+			Draining:      worker.Draining,
+			Empty:         node.IsEmpty(),
+			Blocked:       node.DrainPostponed,
+			Detached:      !instance.Detached.IsZero(),
+			Leaving:       instance.IsGone(),
+		}
+		for _, balancer := range in.Balancers {
+			state := balancer.Targets[instance.ID]
+			described.Deregistering = described.Deregistering || (worker.Draining && state.IsDraining() && !balancer.IsOfService())
+			if state == actual.TargetHealthy {
+				described.Targets++
+			}
+		}
+
+		group.Instances = append(group.Instances, described)
+		group.NeedsRoom = group.NeedsRoom || (node.Name != "" && in.PredatesRestore(instance))
+		group.RunsQuorate = group.RunsQuorate || runsQuorate[node.Name]
+	}
+	return group
+}
+
+// findInstance returns the instance with an ID that is known to be in the group.
+func findInstance(group pace.Group, id string) pace.Instance {
+	return group.Instances[slices.IndexFunc(group.Instances, func(instance pace.Instance) bool { return instance.ID == id })]
+}
+
+// awaitStart returns what the drain of a worker waits for before it begins, or zero.
+func (s *State) awaitStart(in input.Cluster, remove action.RemoveWorkers, instance pace.Instance) condition.Condition {
+	ref := remove.Group.Ref()
+	if wait := condition.First(remove.Hold, s.ExplainStall(in, ref, instance.ID)); wait.IsSet() {
+		return wait
+	}
+	if in.Paused.IsSet() && instance.Blocked {
+		return in.Paused
+	}
+
+	// Other instances are not in service yet or are dead, so they need no drain.
+	if wait := in.RequireKubernetes(remove.Group); instance.Ready && wait.IsSet() {
+		return wait
+	}
+
+	if remove.Reason == action.ForRollout {
+		const drains = true
+		return s.MayReplace(ref, instance.ID, drains)
+	}
+
+	// Any other removal may be the cure for an unhealthy cluster, so it waits only for the pods that it has evicted itself. A node that
+	// is not Ready runs nothing that could be lost.
+	if !in.Kubernetes.Nodes.ByInstance[instance.ID].Ready {
+		return condition.Condition{}
+	}
+	if wait := s.Removals.AwaitLastBatch(); wait.IsSet() || remove.Reason != action.ForScaleDown {
+		return wait
+	}
+	return s.Removals.RequestCapacity()
+}
+
+// awaitSurge returns what the launch of more instances waits for, or zero.
+func (s *State) awaitSurge(in input.Cluster, remove action.RemoveWorkers) condition.Condition {
+	wait := condition.First(remove.Hold, in.RequireKubernetes(remove.Group))
+	if wait.IsSet() || remove.Reason != action.ForRollout {
+		return wait
+	}
+
+	for _, id := range remove.Instances {
+		if wait = s.MayReplace(remove.Group.Ref(), id, withoutDrain); !wait.IsSet() {
+			break
+		}
+	}
+	return wait
+}
+
+// ExplainStall returns why a worker serves again after the progress deadline: its drain waits for pods on other nodes.
+func (s *State) ExplainStall(in input.Cluster, group topology.Ref, id string) condition.Condition {
+	isForced := in.Rolling[group].ForceAfter > 0
+	if !in.Limits.Stalled || !in.Kubernetes.Nodes.ByInstance[id].Ready || isForced {
+		return condition.Condition{}
+	}
+	return s.Evictions.AwaitOtherReplicas(id)
+}
+
+// RecordWorkerDrain records what runs on a node whose drain is about to begin.
+func (s *State) RecordWorkerDrain(in input.Cluster, remove action.RemoveWorkers, node kube.Node) {
+	switch {
+	case remove.Reason == action.ForRollout && node.Name != "":
+		s.RecordDrain(node.Instance)
+	case remove.Reason != action.ForRollout && node.Ready:
+		s.Removals.RecordRemoval(node.Instance, in.Rolling[remove.Group.Ref()].RecoveryLimit())
+	}
+}
+
+// FindCanary returns the first of these instances that works, if the group gives it up for a launch template that is unproven.
+func (b WorkerBatch) FindCanary(remove action.RemoveWorkers, ids []string) string {
+	if remove.Reason != action.ForRollout || b.Group.CannotSurge || b.HasNewNode {
+		return ""
+	}
+
+	for _, id := range ids {
+		if findInstance(b.Group, id).Ready {
+			return id
+		}
+	}
+	return ""
+}
+
+// ListToTaint returns the IDs of the nodes that the scheduler should avoid before a drain begins, so that a pod moves only once.
+func (b WorkerBatch) ListToTaint(in input.Cluster, remove action.RemoveWorkers) (ids []string) {
+	for _, change := range in.Plan.Changes {
+		var old []diff.OldInstance
+		switch {
+		case remove.Reason == action.ForScaleDown:
+			old = change.Surplus()
+		case remove.Reason == action.ForRollout && change.Ref == remove.Group.Ref() && b.HasNewNode && in.Mode.AppliesPlan():
+			old = change.Old
+		}
+
+		for _, instance := range old {
+			ids = append(ids, instance.ID)
+		}
+	}
+	return ids
+}
