@@ -21,6 +21,7 @@ type groupInstance struct {
 	FromPool  bool   // was taken from the warm pool
 	Health    string // Healthy or Unhealthy
 	Protected bool   // from scale-in
+	ScaledIn  bool   // the group chose to terminate it, because it had too many
 
 	InServiceAt    time.Time
 	UnhealthySince time.Time                   // when first seen impaired; zero if healthy

@@ -322,6 +322,7 @@ func (w *world) scaleIn(g *scalingGroup, have int) {
 		if i == nil {
 			return // all are protected
 		}
+		i.ScaledIn = true
 		w.beginTermination(g, i, fmt.Sprintf("in response to a difference between desired and actual capacity, shrinking the capacity from %d to %d", have, have-1))
 	}
 }

@@ -97,7 +97,16 @@ func (w *world) registerTarget(g *targetGroup, in targetXML) {
 	}
 	t := &target{ID: in.ID, Port: port, Zone: in.Zone, Since: w.region.ids.uuid(), State: targetRegistering}
 	g.Targets[t.key()] = t
-	w.region.probeAfter(targetRegisterDelay, targetRegistration{g.ARN, t.key(), t.Since})
+	w.region.probeAfter(cmp.Or(g.RegisterDelay, targetRegisterDelay), targetRegistration{g.ARN, t.key(), t.Since})
+}
+
+// SetRegisterDelay sets the time from a registration with a target group, if that exists, until the first health check.
+func (r *Region) SetRegisterDelay(arn string, delay time.Duration) {
+	r.update(func(w *world) {
+		if g, exists := w.TargetGroups[arn]; exists {
+			g.RegisterDelay = delay
+		}
+	})
 }
 
 func (w *world) deregisterTargets(in targetsInput) (none, error) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // targetGroup is a set of load balancer targets and their health check.
@@ -20,6 +21,8 @@ type targetGroup struct {
 	Check         healthCheck
 	Attributes    map[string]string
 	Targets       map[string]*target // by target.key
+	// RegisterDelay replaces targetRegisterDelay, unless it is zero.
+	RegisterDelay time.Duration
 }
 
 // healthCheck is the health check configuration of a target group. Times are in seconds.

@@ -70,6 +70,22 @@ func (r *Region) TargetState(arn, instanceID string) string {
 	return ""
 }
 
+// HealthyTargets returns the set of the IDs of a target group's healthy targets.
+func (r *Region) HealthyTargets(arn string) map[string]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	healthy := map[string]bool{}
+	if g, exists := r.world.TargetGroups[arn]; exists {
+		for _, t := range g.Targets {
+			if t.State == targetHealthy {
+				healthy[t.ID] = true
+			}
+		}
+	}
+	return healthy
+}
+
 // Healthy reports whether an instance is registered with at least one target group, and is healthy in all of them.
 func (r *Region) Healthy(instanceID string) bool {
 	r.mu.Lock()
@@ -122,8 +138,10 @@ type Group struct {
 	LaunchTags map[string]string
 	// Lifecycles has the state of each instance, such as InService, by its ID.
 	Lifecycles map[string]string
-	Suspended  []string // the names of processes, sorted
-	Tags       map[string]string
+	// Protected has the IDs of the instances with scale-in protection, and ScaledIn of those that the group chose to terminate.
+	Protected, ScaledIn []string
+	Suspended           []string // the names of processes, sorted
+	Tags                map[string]string
 }
 
 // Groups returns all Auto Scaling groups, sorted by name.
@@ -134,8 +152,15 @@ func (r *Region) Groups() []Group {
 	var list []Group
 	for _, g := range sortedRows(r.world.ScalingGroups) {
 		lifecycles := map[string]string{}
+		var protected, scaledIn []string
 		for _, i := range g.Instances {
 			lifecycles[i.ID] = i.State
+			if i.Protected {
+				protected = append(protected, i.ID)
+			}
+			if i.ScaledIn {
+				scaledIn = append(scaledIn, i.ID)
+			}
 		}
 
 		launches := r.world.summarizeTemplate(g.Template.ID, g.Template.Version)
@@ -154,6 +179,8 @@ func (r *Region) Groups() []Group {
 			Latest:     r.world.summarizeTemplate(g.Template.ID, "$Latest"),
 			LaunchTags: r.world.launchTags(g.Template),
 			Lifecycles: lifecycles,
+			Protected:  protected,
+			ScaledIn:   scaledIn,
 			Suspended:  slices.Sorted(maps.Keys(g.Suspended)),
 			Tags:       maps.Clone(r.world.Tags[g.ARN]),
 		})

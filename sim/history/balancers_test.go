@@ -2,41 +2,111 @@ package history
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
+	corev1 "k8s.io/api/core/v1"
 
-	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
-// postDrainDelay is how long kops waits between a drain and the termination.
-const postDrainDelay = 5 * time.Second
+const (
+	// postDrainDelay is how long kops waits between a drain and the termination.
+	postDrainDelay = 5 * time.Second
+	// registerDelay is how long a network load balancer takes to check a new target. Users report 90 to 180 seconds.
+	registerDelay = 150 * time.Second
+	// gateLag is how old the health of a target may be when Quorate acts on it.
+	gateLag = 30 * time.Second
+)
 
-// balancers has the ARNs of the target groups before a cluster's workers. Either may be empty.
-type balancers struct {
-	// ingress is attached to the group nodes.
-	ingress string
-	// service belongs to the cloud controller, which registers every worker that is not cordoned.
-	service string
+// A balancer is a network load balancer before a cluster's workers, with its one target group.
+type balancer struct {
+	name, arn string
+	port      int32
+	// isAttached means that Auto Scaling registers the main workers. Otherwise it belongs to a Service, and the cloud controller
+	// registers every worker that is not cordoned.
+	isAttached bool
+	// followsPods means that only a node with a ready pod of the application is healthy.
+	followsPods bool
+
+	// healthy has the instances that were healthy targets within [gateLag], unless Quorate has taken them out since.
+	healthy map[*instance]period
+	// mostHealthy is the most healthy targets that it has had since its nodes began to leave. It is zero before that.
+	mostHealthy int
+}
+
+// addBalancers adds the load balancers of a history's traits.
+func (c *cluster) addBalancers(h history) {
+	if h.has("ingress") {
+		c.addIngressBalancer()
+	}
+	if h.has("service") {
+		c.addServiceBalancer()
+	}
+	if h.has("local-service") {
+		c.addLocalServiceBalancer()
+	}
+
+	for _, b := range c.balancers {
+		c.region.SetRegisterDelay(b.arn, registerDelay)
+	}
 }
 
 func (c *cluster) addIngressBalancer() {
-	nodes := c.group("nodes")
-	c.balancers.ingress = c.createBalancer("ingress")
-	nodes.hasIngress = true
-	c.mustCall(c.aws.AutoScaling.AttachLoadBalancerTargetGroups(c.t.Context(), &autoscaling.AttachLoadBalancerTargetGroupsInput{
-		AutoScalingGroupName: &nodes.Name,
-		TargetGroupARNs:      []string{c.balancers.ingress},
+	c.createBalancer("ingress", 30080).isAttached = true
+	c.attachIngress()
+}
+
+// ingress returns the attached load balancer, or nil.
+func (c *cluster) ingress() *balancer {
+	return find(c.balancers, func(b *balancer) bool { return b.isAttached })
+}
+
+// attachIngress attaches the target group to the main workers. A renamed group gets it before its first instance runs.
+func (c *cluster) attachIngress() {
+	ingress := c.ingress()
+	for _, g := range c.groups {
+		if ingress == nil || g.hasIngress || !selects("nodes", g.name) {
+			continue
+		}
+
+		g.hasIngress = true
+		c.mustCall(c.aws.AutoScaling.AttachLoadBalancerTargetGroups(c.t.Context(), &autoscaling.AttachLoadBalancerTargetGroupsInput{
+			AutoScalingGroupName: &g.Name,
+			TargetGroupARNs:      []string{ingress.arn},
+		}))
+	}
+}
+
+func (c *cluster) addServiceBalancer() {
+	b := c.createBalancer("service", 30081)
+	c.kube.ApplyService(kubesim.NewService(appNamespace, appName, b.port, corev1.ServiceExternalTrafficPolicyCluster))
+}
+
+func (c *cluster) addLocalServiceBalancer() {
+	b := c.createBalancer("local", 30082)
+	b.followsPods = true
+
+	service := kubesim.NewService(appNamespace, appName, b.port, corev1.ServiceExternalTrafficPolicyLocal)
+	service.Name += "-local"
+	c.kube.ApplyService(service)
+
+	// With AWS's defaults, a node would need 150 seconds to become healthy once it has a pod.
+	c.mustCall(c.aws.ELB.ModifyTargetGroup(c.t.Context(), &elb.ModifyTargetGroupInput{
+		TargetGroupArn:             &b.arn,
+		HealthCheckIntervalSeconds: new(int32(10)),
+		HealthCheckTimeoutSeconds:  new(int32(5)),
+		HealthyThresholdCount:      new(int32(2)),
 	}))
 }
 
-func (c *cluster) addServiceBalancer() { c.balancers.service = c.createBalancer("service") }
-
-// createBalancer creates a network load balancer beside that of the API, and returns the ARN of its target group.
-func (c *cluster) createBalancer(purpose string) string {
+// createBalancer creates a network load balancer beside that of the API.
+func (c *cluster) createBalancer(purpose string, port int32) *balancer {
 	ctx := c.t.Context()
 	name := purpose + "-" + strings.TrimSuffix(c.name, domain)
 
@@ -55,28 +125,37 @@ func (c *cluster) createBalancer(purpose string) string {
 		subnets = append(subnets, *zone.SubnetId)
 	}
 
-	group, err := c.aws.ELB.CreateTargetGroup(ctx, &elb.CreateTargetGroupInput{Name: &name, Protocol: "TCP", Port: new(int32(30080)), VpcId: api.VpcId})
+	group, err := c.aws.ELB.CreateTargetGroup(ctx, &elb.CreateTargetGroupInput{Name: &name, Protocol: "TCP", Port: &port, VpcId: api.VpcId})
 	c.must(err)
-	balancer, err := c.aws.ELB.CreateLoadBalancer(ctx, &elb.CreateLoadBalancerInput{Name: &name, Type: "network", Scheme: "internal", Subnets: subnets})
+	created, err := c.aws.ELB.CreateLoadBalancer(ctx, &elb.CreateLoadBalancerInput{Name: &name, Type: "network", Scheme: "internal", Subnets: subnets})
 	c.must(err)
 
 	arn := group.TargetGroups[0].TargetGroupArn
 	c.mustCall(c.aws.ELB.CreateListener(ctx, &elb.CreateListenerInput{
-		LoadBalancerArn: balancer.LoadBalancers[0].LoadBalancerArn,
+		LoadBalancerArn: created.LoadBalancers[0].LoadBalancerArn,
 		Protocol:        "TCP",
 		Port:            new(int32(80)),
 		DefaultActions:  []elbtypes.Action{{Type: "forward", TargetGroupArn: arn}},
 	}))
-	return *arn
+
+	b := &balancer{name: name, arn: *arn, port: port, healthy: map[*instance]period{}}
+	c.balancers = append(c.balancers, b)
+	return b
 }
 
-// runServiceController keeps the targets of the Service in step with the nodes.
-func (c *cluster) runServiceController() {
-	arn := c.balancers.service
-	if arn == "" || !c.isAPIUp() {
-		return
+// runBalancers moves the load balancers before the workers by one tick.
+func (c *cluster) runBalancers() {
+	c.attachIngress()
+	for _, b := range c.balancers {
+		if !b.isAttached && c.isAPIUp() {
+			c.runServiceController(b.arn)
+		}
+		c.recordTargets(b)
 	}
+}
 
+// runServiceController keeps the targets of a Service in step with the nodes.
+func (c *cluster) runServiceController(arn string) {
 	for _, i := range c.instances {
 		belongs := !i.isControlPlane() && i.hasJoined && !i.isCordoned && i.State == "running"
 		targets := []elbtypes.TargetDescription{{Id: &i.ID}}
@@ -90,6 +169,42 @@ func (c *cluster) runServiceController() {
 	}
 }
 
+// passesHealthCheck answers for the cluster's instances, also to the load balancer of the API.
+func (c *cluster) passesHealthCheck(address netip.AddrPort) bool {
+	i := find(c.instances, func(i *instance) bool { return i.PrivateIP == address.Addr() && i.isReady() })
+	if i == nil {
+		return false
+	}
+
+	b := find(c.balancers, func(b *balancer) bool { return b.port == int32(address.Port()) })
+	switch {
+	case b == nil:
+		return true
+	case i.Type == typeBadTarget, time.Now().Before(i.unhealthyUntil):
+		return false
+	}
+	return !b.followsPods || slices.Contains(c.kube.readyPods(), i.ID)
+}
+
+// commitBadTarget does nothing without a load balancer, because the type would have no flaw.
+func commitBadTarget(c *cluster, target string) {
+	if len(c.balancers) > 0 {
+		editGroups(func(g *groupSpec) { g.Node.Type = typeBadTarget })(c, target)
+	}
+}
+
+// failHealthChecks makes the oldest main worker an unhealthy target for some minutes. Its node stays Ready.
+func failHealthChecks(c *cluster, minutes string) {
+	oldest := find(c.instances, func(i *instance) bool { return selects("nodes", i.group.name) && i.isServing() })
+	if oldest == nil {
+		return
+	}
+
+	c.logf("%s fails its health checks", oldest.name)
+	c.recordDamage(oldest.group.name)
+	oldest.unhealthyUntil = time.Now().Add(asDuration(minutes))
+}
+
 func (c *cluster) isRegistered(arn string, i *instance) bool {
 	state := c.region.TargetState(arn, i.ID)
 	return state != "" && state != "draining"
@@ -98,47 +213,142 @@ func (c *cluster) isRegistered(arn string, i *instance) bool {
 // hasLeftIngress reports whether a worker should be a target of its group's load balancer, and is not.
 func (c *cluster) hasLeftIngress(i *instance) bool {
 	isEntering := strings.HasPrefix(i.group.Lifecycles[i.ID], "Pending")
-	return i.group.hasIngress && !isEntering && !c.isRegistered(c.balancers.ingress, i)
+	return i.group.hasIngress && !isEntering && !c.isRegistered(c.ingress().arn, i)
 }
 
-// size returns the desired capacity of a group without what Quorate has added for a surge.
-func (g *group) size() int { return g.Desired - g.raised }
+// recordTargets notes which targets are healthy, and the most that there have been.
+func (c *cluster) recordTargets(b *balancer) {
+	isHealthy := c.region.HealthyTargets(b.arn)
+	for _, i := range c.instances {
+		if !isHealthy[i.ID] {
+			continue
+		}
 
-// recordSurge attributes a change of a group's sizes. It reports whether that only serves a surge.
-func (c *cluster) recordSurge(g *group, before awssim.Group, by actor) (isForSurge bool) {
-	wasRaised := g.raised > 0 || g.isMaxRaised
-	raises := g.hasIngress && by == byQuorate && g.Desired > before.Desired && g.Min == before.Min
+		current := b.healthy[i]
+		if current.isOver() {
+			current.from = time.Now()
+		}
+		current.to = time.Now()
+		b.healthy[i] = current
+	}
+
+	// Quorate may have missed a target that was healthy only briefly.
+	lasting := 0
+	for i, current := range b.healthy {
+		switch {
+		case i.isOutOfService(), time.Since(current.to) > gateLag:
+			delete(b.healthy, i)
+		case i.stays() && !current.isOver() && time.Since(latest(current.from, c.checker.blindAt)) > reactionTime:
+			lasting++
+		}
+	}
 
 	switch {
-	case raises && g.isSurgeCanceled:
-		g.raised = max(0, g.Desired-g.filledCapacity)
-	case raises:
-		g.raised += g.Desired - before.Desired
-	case g.Desired < before.Desired:
-		g.raised -= before.Desired - g.Desired
+	case b.mostHealthy == 0:
+	case c.workersAreDone(), time.Since(c.lostAt(records...)) <= tick:
+		b.mostHealthy = 0
+	default:
+		b.mostHealthy = max(b.mostHealthy, lasting)
 	}
-	g.raised = max(0, min(g.raised, g.Desired-g.Min))
-
-	if g.Max != before.Max {
-		g.isMaxRaised = by == byQuorate && (raises || (wasRaised && g.raised > 0 && g.Max == g.Desired))
-	}
-	return g.Min == before.Min && (raises || (by == byQuorate && wasRaised && g.Max < before.Max && g.Max >= g.Desired))
 }
 
-// losesTargets is [exceedsUnavailable] for the healthy targets of a group's load balancer.
+// workersAreDone reports whether no worker is leaving, and none has to.
+func (c *cluster) workersAreDone() bool {
+	isOut := func(i *instance) bool { return !i.isControlPlane() && i.stays() && i.isOutOfService() }
+	isWorkers := func(g *group) bool { return !isControlPlane(g.name) }
+	return !slices.ContainsFunc(c.instances, isOut) && c.differenceIn(isWorkers) == ""
+}
+
+// hasHealthyTarget reports whether Quorate must know that the instance was healthy until now, or until it was taken out.
+func (b *balancer) hasHealthyTarget(i *instance) bool {
+	current := b.healthy[i]
+	return !current.isOver() && time.Since(current.from) > gateLag
+}
+
+// recordLeavingTarget is called when Quorate takes an instance out, before the rules judge that.
+func (c *cluster) recordLeavingTarget(taken *instance) {
+	for _, b := range c.balancers {
+		if b.mostHealthy == 0 && b.hasHealthyTarget(taken) && taken.isOutOfService() {
+			b.mostHealthy = len(slices.DeleteFunc(slices.Clone(c.instances), func(i *instance) bool {
+				return !b.hasHealthyTarget(i) || !i.stays()
+			}))
+		}
+	}
+}
+
+// owed returns how many healthy targets a load balancer must keep, before maxUnavailable. Karpenter wants no fixed number of nodes.
+func (c *cluster) owed(b *balancer) int {
+	owed := b.mostHealthy
+	if b.followsPods {
+		owed = min(owed, appReplicas)
+	}
+
+	for _, recent := range c.operator.recentCommits() {
+		wanted := 0
+		for _, g := range c.groups {
+			if !isControlPlane(g.name) && (g.hasIngress || !b.isAttached) {
+				wanted += min(g.size(), recent.Groups[g.name].Max)
+			}
+		}
+		owed = min(owed, wanted)
+	}
+	return owed
+}
+
+// ignores reports whether ignore-health names a load balancer.
+func (s spec) ignores(b *balancer) bool {
+	return strings.Contains(s.Annotations["ignore-health"], "load-balancer/"+b.name)
+}
+
+// losesTargets finds a healthy target that leaves a load balancer which cannot spare it. It does not ask why the node goes.
 func losesTargets(c *cluster, taken *instance) string {
-	g := taken.group
-	if !g.hasIngress || !taken.wasHealthyTarget || !c.isPaced(g) {
+	if !taken.isOutOfService() || isPool(taken.group.name) || c.isExcused(restoring, taken.group.name) {
 		return ""
 	}
 
-	healthy := c.count(g, func(i *instance) bool {
-		return i != taken && i.stays() && !i.isCordoned && c.region.TargetState(c.balancers.ingress, i.ID) == "healthy"
-	})
-	if healthy >= g.size()-c.operator.head().Unavailable {
-		return ""
+	want := c.operator.head()
+	for _, b := range c.balancers {
+		if !b.hasHealthyTarget(taken) || want.ignores(b) {
+			continue
+		}
+
+		staying := 0
+		for i := range b.healthy {
+			if !i.isOutOfService() {
+				staying++
+			}
+		}
+
+		// A Service has the nodes of all groups, and each group that may roll has a maxUnavailable of its own.
+		unavailable := want.Unavailable
+		if !b.isAttached {
+			unavailable *= want.parallelGroups()
+		}
+
+		// Where targets follow pods, no new one can become healthy before an old one has left.
+		owed := c.owed(b)
+		isOnlyOne := b.followsPods && staying > 0 && staying+1 >= owed
+		if staying < owed-unavailable && !isOnlyOne {
+			return fmt.Sprintf("Quorate took %s out of %s, which has only %d of %d healthy targets left", taken.name, b.name, staying, owed)
+		}
 	}
-	return fmt.Sprintf("Quorate took %s out of its load balancer, which has only %d of %d healthy targets left", taken.name, healthy, g.size())
+	return ""
+}
+
+// findCrowdedBalancer returns a load balancer whose targets follow pods, if those have ended up on too few nodes for the next one to
+// leave. Nothing spreads them again, so only ignore-health ends that wait.
+func (c *cluster) findCrowdedBalancer() *balancer {
+	b := find(c.balancers, func(b *balancer) bool { return b.followsPods && !c.operator.head().ignores(b) })
+	if b == nil || time.Since(c.changedAt()) < progressDeadline/2 || c.workersAreDone() {
+		return nil
+	}
+
+	pods := c.kube.readyPods()
+	nodes := slices.Compact(slices.Sorted(slices.Values(pods)))
+	if len(pods) < appReplicas || len(nodes) >= max(2, c.owed(b)) {
+		return nil
+	}
+	return b
 }
 
 // cutsWorkerConnections finds a worker that is terminated while a load balancer uses it, or sooner after its drain than kops would.
@@ -150,25 +360,10 @@ func cutsWorkerConnections(c *cluster, removed *instance) string {
 	if time.Since(removed.takenOutAt) < postDrainDelay {
 		return fmt.Sprintf("Quorate terminated %s right after its cordon", removed.name)
 	}
-	if state := c.region.TargetState(c.balancers.service, removed.ID); state != "" {
-		return fmt.Sprintf("Quorate terminated %s, which is %s in the load balancer of a Service", removed.name, state)
+	for _, b := range c.balancers {
+		if state := c.region.TargetState(b.arn, removed.ID); state != "" && !b.isAttached {
+			return fmt.Sprintf("Quorate terminated %s, which is %s in the load balancer of a Service", removed.name, state)
+		}
 	}
 	return ""
-}
-
-// exposesSurge finds a surge that the autoscaler may remove, although the rollout is about to need it.
-func exposesSurge(c *cluster, g *group) string {
-	hasSurge := g.raised > 0 || c.count(g, (*instance).isDetached) > 0
-	isNew := func(i *instance) bool { return i.stays() && !i.isOutdated() && i.launchedAt.After(g.switchedAt) }
-	allJoined := c.count(g, func(i *instance) bool { return isNew(i) && i.works() }) == c.count(g, isNew)
-	if !hasSurge || !allJoined || c.count(g, isNew) == 0 || c.count(g, (*instance).isOutdated) == 0 {
-		return ""
-	}
-
-	isWanted := g.Launches == c.operator.wanted(g) && !c.operator.head().Groups[g.name].Held
-	isProtected := c.count(g, func(i *instance) bool { return isNew(i) && c.kube.protected[i.ID] }) > 0
-	if isProtected || !isWanted || c.hasFaults() || !c.mustApply() {
-		return ""
-	}
-	return "no node of the surge of " + g.name + " is protected from the autoscaler"
 }

@@ -288,7 +288,7 @@ func (b *bigCluster) runUntil(limit time.Duration, isDone func() bool) {
 			if b.onTick != nil {
 				b.onTick()
 			}
-			if b.balancers.service != "" {
+			if len(b.balancers) > 0 {
 				b.kube.observeCordons() // the controller of Services goes by them
 			}
 			if b.service.leader != nil {

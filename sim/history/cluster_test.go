@@ -23,7 +23,7 @@ type cluster struct {
 	kube      *kubernetes
 	karpenter *karpenter
 	operator  *operator
-	balancers balancers
+	balancers []*balancer
 	ledger    planLedger
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
@@ -116,7 +116,8 @@ func (c *cluster) run() {
 	}
 	c.kube.RunControllers()
 	c.karpenter.run()
-	c.runServiceController()
+	c.runBalancers()
+	c.runVolumes()
 	c.runOthers()
 	c.recordStates()
 }
@@ -152,6 +153,7 @@ func (c *cluster) changedAt() time.Time { return latest(c.progressAt, c.operator
 // A group is an Auto Scaling group or a node pool, with what the rules remember about it.
 type group struct {
 	awssim.Group
+	surge
 	name string // of the instance group
 	// userData is that of the template that it launches. Launches and Latest lack the labels.
 	userData string
@@ -195,15 +197,14 @@ type group struct {
 	demandAt time.Time
 	// launchFailedAt is when a launch first failed, until one succeeds or the autoscaler gives up.
 	launchFailedAt time.Time
-	// isSurgeCanceled means that the autoscaler gave up while it had detached instances, and nothing has been launched since.
+	// isSurgeCanceled means that the autoscaler gave up while it had a surge, and nothing has been launched since.
 	isSurgeCanceled bool
 	// filledCapacity is the last desired capacity that it reached before that.
 	filledCapacity int
-	// hasIngress means that it is attached to [balancers.ingress].
+	// hasIngress means that it is attached to [cluster.ingress].
 	hasIngress bool
-	// raised is the part of its desired capacity that Quorate has added for a surge. isMaxRaised means that this took a higher maximum.
-	raised      int
-	isMaxRaised bool
+	// isShrunkByOthers means that someone other than Quorate has left it with too many instances, or with unbalanced zones.
+	isShrunkByOthers bool
 	// newestVersion is the newest version of Kubernetes that one of its nodes has run.
 	newestVersion string
 	// hasSwitched means that it had another template before, and wasEmpty that it had no instance at the last switch, or has
@@ -355,6 +356,9 @@ func (c *cluster) observeInstance(seen awssim.Instance, by actor) {
 		if i.group.isShrinking {
 			by = byQuorate
 		}
+		if i.isScaledIn() {
+			c.checker.onScaleIn(c, i)
+		}
 		c.recordRemoval(i, by)
 	}
 
@@ -420,14 +424,20 @@ func (c *cluster) observeTakeOuts(by actor) {
 		i.isCordoned = c.kube.cordoned[i.ID]
 		if !i.isCordoned && !i.isDeregistered && !i.isDetached() {
 			i.takenOutAt = time.Time{}
-			i.wasHealthyTarget = c.region.TargetState(c.balancers.ingress, i.ID) == "healthy"
+			i.endsSurge = false
 			continue
+		}
+
+		if i.isDeregistered && i.group.hasIngress {
+			i.leftIngressAt = time.Now()
 		}
 
 		isNew := i.takenOutAt.IsZero() || (wasServing && !i.isServing())
 		i.takenOutAt = cmp.Or(i.takenOutAt, time.Now())
 		if isNew && by == byQuorate && i.works() {
 			c.logf("Quorate takes %s out (detached %t, serving %t)", i.name, i.isDetached(), i.isServing())
+			i.endsSurge = c.isLeftOfSurge(i)
+			c.recordLeavingTarget(i)
 			c.checker.onTakeOut(c, i)
 			c.reach("take-out")
 
@@ -496,7 +506,7 @@ func (c *cluster) recordRemoval(i *instance, by actor) {
 	if i.Template != i.group.Launches {
 		i.group.replacedAt = time.Now()
 	}
-	if i.works() {
+	if i.works() && !i.endsSurge { // no plan can know which zone will be the largest
 		c.ledger.pending = append(c.ledger.pending, i)
 	}
 	c.countRemoval(i)

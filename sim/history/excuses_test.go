@@ -94,6 +94,9 @@ func (c *cluster) excuseLastingFaults() {
 	if c.outages != (outages{}) || c.faults != (faults{}) || time.Since(c.lostAt(records...)) < driftInterval {
 		c.excuse(faulted, noGroup)
 	}
+	if c.findCrowdedBalancer() != nil {
+		c.excuse(faulted, noGroup)
+	}
 	if c.kube.maxUnavailable == 0 {
 		c.excuse(faulted, "workers")
 	}

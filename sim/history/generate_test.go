@@ -18,19 +18,12 @@ var (
 
 const longestWait = 35
 
-// generate draws a history. One world in five with a single cluster has Karpenter. One in four has each kind of load balancer before
-// its workers.
+// generate draws a history. One world in five with a single cluster has Karpenter.
 func generate(seed int) history {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	h := drawHistory(random)
 	if (len(h.clusterNames()) == 1 && random.IntN(5) == 0) || *alwaysKarpenter {
 		h = h.withKarpenter(random)
-	}
-
-	for _, trait := range []string{"with=ingress", "with=service"} {
-		if random.IntN(4) == 0 || *alwaysBalancers {
-			h = slices.Insert(h, 0, trait)
-		}
 	}
 	return h
 }
@@ -38,7 +31,8 @@ func generate(seed int) history {
 // drawHistory draws a history without Karpenter. A seed uses only some kinds of event, so that rare kinds meet ("swarm testing").
 func drawHistory(random *rand.Rand) (h history) {
 	for _, t := range traits {
-		if t.percent > 0 && random.IntN(100) < t.percent {
+		isForced := *alwaysBalancers && (t.name == "ingress" || t.name == "service")
+		if (t.percent > 0 && random.IntN(100) < t.percent) || isForced {
 			h = append(h, "with="+t.name)
 		}
 	}
@@ -105,6 +99,19 @@ var aims = []aim{
 		events:  []string{"no-capacity=workers 10"},
 		weight:  3,
 	},
+	{ // Only the gate keeps the healthy targets if the nodes that should take over are not healthy yet, or never will be.
+		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers)|rename|bad-target`),
+		trait:   anyBalancer,
+		moments: []string{"switch", "launch", "take-out", "take-out"},
+		events:  []string{"1 revert 18", "3 revert 18", "unhealthy-target 35", "bad-target 35", "rename 35", "scale-down=nodes 18"},
+		weight:  8,
+	},
+	{ // Others change a group that is raised for a surge.
+		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers)`),
+		moments: []string{"join", "take-out", "termination"},
+		events:  []string{"pause 4 kops=update 10", "kops=update 10", "4 scale-in-busy=nodes 10", "halve 18"},
+		weight:  5,
+	},
 	{ // The rollout must stop with its work half done.
 		opener:  regexp.MustCompile(``),
 		moments: []string{"switch", "take-out", "eviction", "termination", "launch"},
@@ -147,7 +154,7 @@ var aims = []aim{
 	{ // Others work against the limits on a bad template.
 		opener:  regexp.MustCompile(`no-boot|recycled|bad-cni`),
 		moments: []string{"switch", "launch", "halt"},
-		events:  []string{"rival-undoes", "demand", "demand", "lose-record", "unrelated", "reclaim", "kill"},
+		events:  []string{"rival-undoes", "demand", "demand", "lose-record", "unrelated", "reclaim", "kill", "5 kops=update 35"},
 		weight:  3,
 	},
 	{ // The next commit arrives while prod is rolling.

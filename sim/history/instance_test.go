@@ -44,8 +44,14 @@ type instance struct {
 	isCordoned bool
 	// isDeregistered means that it is not in the load balancer of its group.
 	isDeregistered bool
-	// wasHealthyTarget is its last state in [balancers.ingress] before it was taken out.
-	wasHealthyTarget bool
+	// leftIngressAt is when it was last out of its group's attached load balancer.
+	leftIngressAt time.Time
+	// unhealthyUntil is the end of a time in which it fails the health checks of the [cluster.balancers].
+	unhealthyUntil time.Time
+	// volumeUsedAt is when it last had a pod of the application. It is zero once that pod's volume is detached.
+	volumeUsedAt time.Time
+	// endsSurge means that it is up to date, and that Quorate has taken it out to give its group's surge back.
+	endsSurge bool
 	// hasDrainingConnections means that its deregistration has begun, and the delay for open connections is not over.
 	hasDrainingConnections bool
 	// volumeGiB is the size that the etcd volumes of its zone had at its launch.
@@ -81,6 +87,8 @@ func (i *instance) works() bool { return i.isReady() && i.Type != typeBadCNI }
 func (i *instance) isServing() bool {
 	return i.stays() && i.works() && !i.isCordoned && !i.isDeregistered
 }
+
+func (i *instance) isOutOfService() bool { return i.isCordoned || i.isDeregistered }
 
 func (i *instance) isDetached() bool {
 	return i.stays() && !i.countsAsCapacity() && !isPool(i.group.name)
@@ -211,6 +219,9 @@ func (c *cluster) removeIfUnregistered(i *instance) {
 // terminate ends an instance at once, as a hardware failure does.
 func (c *cluster) terminate(i *instance) {
 	c.mustCall(c.aws.EC2.TerminateInstances(c.t.Context(), &ec2.TerminateInstancesInput{InstanceIds: []string{i.ID}}))
+	if i.stays() {
+		c.recordRemoval(i, byWorld)
+	}
 	c.observe(byWorld)
 }
 
@@ -224,7 +235,9 @@ func (c *cluster) scaleIn(i *instance) {
 		InstanceId:                     &i.ID,
 		ShouldDecrementDesiredCapacity: new(true),
 	}))
+	c.recordRemoval(i, byWorld)
 	c.observe(byWorld)
+	i.group.isShrunkByOthers = true
 	i.group.wasEmpty = i.group.wasEmpty || c.count(i.group, (*instance).stays) == 0
 }
 

@@ -302,7 +302,7 @@ func replacesForLabels(c *cluster, taken *instance) string {
 }
 
 func (c *cluster) hasOtherReasonToReplace(i *instance) bool {
-	if i.needsUpdate || i.hasForeignSetting || !c.operator.isGood(i.Template) {
+	if i.needsUpdate || i.endsSurge || i.hasForeignSetting || !c.operator.isGood(i.Template) {
 		return true
 	}
 

@@ -145,10 +145,10 @@ func describeUnrest(c *cluster) string {
 			return fmt.Sprintf("%s does not have exactly %d working nodes", g.name, g.Desired)
 		case c.outOfService(g) != "":
 			return c.outOfService(g)
-		case g.raised > 0:
+		case g.isRaised():
 			return g.name + " has kept its surge"
-		case c.count(g, func(i *instance) bool { return c.kube.protected[i.ID] }) > 0:
-			return "a node of " + g.name + " is still protected from the autoscaler"
+		case c.describeProtection(g) != "":
+			return c.describeProtection(g)
 		case mark >= 0:
 			return g.name + " has the tag " + marks[mark]
 		}

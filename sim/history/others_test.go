@@ -20,6 +20,7 @@ const (
 // runOthers lets the others act who keep changing a cluster: the autoscaler, other tools, and the Spot market.
 func (c *cluster) runOthers() {
 	for _, g := range c.groups {
+		c.recordBalance(g)
 		c.recordFilledCapacity(g)
 		c.cancelFailedLaunches(g)
 		c.meetDemand(g)
@@ -40,9 +41,6 @@ func (c *cluster) recordFailedLaunch(name string) {
 }
 
 func (c *cluster) recordFilledCapacity(g *group) {
-	if c.count(g, (*instance).isDetached) == 0 && !g.hasIngress {
-		g.isSurgeCanceled = false
-	}
 	if !g.isSurgeCanceled && c.count(g, (*instance).countsAsCapacity) >= g.Desired {
 		g.filledCapacity = g.size()
 	}

@@ -64,6 +64,9 @@ func (c *cluster) recordSettled() {
 	c.hasSlot = false
 	c.kube.mostOnOneNode = 0
 
+	for _, g := range c.groups {
+		g.settleCapacity()
+	}
 	for _, i := range c.instances {
 		if i.works() && time.Since(i.launchedAt) > readyWithin {
 			i.hasSettled = true

@@ -264,19 +264,16 @@ func spendsFailedSurge(c *cluster, taken *instance) string {
 	return fmt.Sprintf("Quorate cordoned %s after its surge had failed to launch, and only %d of %d nodes serve", taken.name, serving, needed)
 }
 
-func exceedsSurge(c *cluster, taken *instance) string {
-	detached := c.count(taken.group, (*instance).isDetached) + taken.group.raised
-	if (!taken.isServing() && !taken.group.hasIngress) || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.isExcused(faulted, taken.group.name) {
-		return ""
-	}
-	return fmt.Sprintf("%s has a surge of %d nodes", taken.group.name, detached)
+// isDraining reports whether a node counts against a batch and parallel-groups at the moment when another, or itself, is taken out.
+func (c *cluster) isDraining(i, taken *instance) bool {
+	return i.stays() && i.works() && i.isCordoned && (i == taken || !c.isEmpty(i))
 }
 
 // exceedsBatch is about scale-downs and deletions.
 func exceedsBatch(c *cluster, taken *instance) string {
 	g := taken.group
 	want := c.operator.head()
-	cordoned := c.count(g, func(i *instance) bool { return i.stays() && i.works() && i.isCordoned })
+	cordoned := c.count(g, func(i *instance) bool { return c.isDraining(i, taken) })
 	if want.Groups[g.name].Max >= g.size() || cordoned <= want.Surge+want.Unavailable {
 		return ""
 	}
@@ -313,16 +310,12 @@ func skipsCanary(c *cluster, taken *instance) string {
 func drainsTooManyGroups(c *cluster, taken *instance) string {
 	draining := map[string]bool{}
 	for _, i := range c.instances {
-		if !i.isControlPlane() && i.isCordoned && i.stays() && i.works() && c.operator.isGood(i.Template) {
+		if !i.isControlPlane() && c.isDraining(i, taken) && c.operator.isGood(i.Template) {
 			draining[i.group.name] = true
 		}
 	}
 
-	limit := 1
-	if c.operator.head().Annotations["parallel-groups"] != "" {
-		limit = 2
-	}
-	if !taken.isCordoned || !draining[taken.group.name] || len(draining) <= limit {
+	if !taken.isCordoned || !draining[taken.group.name] || len(draining) <= c.operator.head().parallelGroups() {
 		return ""
 	}
 	return fmt.Sprintf("Quorate drains %v at once", slices.Sorted(maps.Keys(draining)))
@@ -367,7 +360,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	if removed.isControlPlane() && (c.hasOutdatedVolume(removed) || c.mayGiveUpQuorum()) {
 		return ""
 	}
-	if !removed.isControlPlane() && (!c.isPaced(g) || (g.isShrinking && g.endsSurge)) {
+	if !removed.isControlPlane() && (!c.isPaced(g) || removed.endsSurge || (g.isShrinking && g.endsSurge)) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s, which is up to date and needs no repair", removed.name)
@@ -386,8 +379,8 @@ func undoesScaleUp(c *cluster, removed *instance) string {
 	g := removed.group
 	wanted := c.operator.head().Groups[g.name].Max
 
-	// A swap lowers the capacity too, to make room for a detached instance. So does the end of a surge.
-	isScaleDown := g.isShrinking && !g.endsSurge && g.Desired >= wanted && c.count(g, (*instance).isDetached) == 0
+	// The end of a surge lowers the capacity too.
+	isScaleDown := g.isShrinking && !g.endsSurge && g.Desired >= wanted && c.countSurge(g) == 0
 	if removed.isControlPlane() || c.operator.asksToResize(g) || !isScaleDown {
 		return ""
 	}

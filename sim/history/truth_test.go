@@ -47,7 +47,7 @@ func reportsFalseLoss(c *cluster) string {
 }
 
 func hidesMissingNode(c *cluster, g *group) string {
-	if c.count(g, (*instance).works) >= g.Desired || !c.showsHealthy() {
+	if c.count(g, (*instance).works) >= g.size() || !c.showsHealthy() {
 		return ""
 	}
 	return fmt.Sprintf("the cluster is Healthy, but %s lacks a node, and none has joined since %s", g.name, c.format(g.joinedAt))

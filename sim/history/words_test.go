@@ -15,7 +15,15 @@ type history []string
 func (h history) String() string { return strings.Join(h, " ") }
 
 // has reports whether the world has a trait. Every world has the empty one.
-func (h history) has(trait string) bool { return trait == "" || slices.Contains(h, "with="+trait) }
+func (h history) has(trait string) bool {
+	if trait == anyBalancer {
+		return h.has("ingress") || h.has("service") || h.has("local-service")
+	}
+	return trait == "" || slices.Contains(h, "with="+trait)
+}
+
+// anyBalancer stands for each of the traits that put a load balancer before the workers.
+const anyBalancer = "any balancer"
 
 // A trait is a way in which the world differs from the plain one, which has one cluster; see [newSpec].
 type trait struct {
@@ -41,14 +49,17 @@ var traits = []trait{
 	{name: "no-surge", percent: 20, edit: func(s *spec) { s.Surge, s.Unavailable = 0, 1 }},
 	{name: "fast-roll", percent: 15, edit: func(s *spec) { s.Surge, s.Unavailable = 2, 1 }},
 	{name: "wide", percent: 15, edit: widenBatches},
+	{name: "fixed-size", percent: 15, edit: func(s *spec) { s.edit("nodes", func(g *groupSpec) { g.Max = g.Min }) }},
 	{name: "parallel-groups", percent: 15, edit: func(s *spec) { s.Annotations["parallel-groups"] = "2" }},
 	{name: "drift-report", percent: 20, edit: func(s *spec) { s.Annotations["drift"] = "report" }},
 	{name: "budget", percent: 40},     // see [kubernetes.hasBudget]
 	{name: "autoscaler", percent: 50}, // has added two workers; see also [cluster.removeIfUnregistered]
+	{name: "volumes", percent: 30},    // see [cluster.runVolumes]
 
-	// These are drawn by [generate]; see [balancers].
-	{name: "ingress"},
-	{name: "service"},
+	// See [cluster.addBalancers].
+	{name: "ingress", percent: 25},
+	{name: "service", percent: 25},
+	{name: "local-service", percent: 15},
 
 	// These are drawn by [history.withKarpenter].
 	{name: "pool", edit: addPool(0, 6)}, // the application runs only there

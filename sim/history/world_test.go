@@ -156,8 +156,7 @@ func (w *world) decideLaunch(launch awssim.Launch) awssim.LaunchOutcome {
 
 // isServing answers the health checks of all load balancers.
 func (w *world) isServing(address netip.AddrPort) bool {
-	serves := func(i *instance) bool { return i.PrivateIP == address.Addr() && i.isReady() }
-	return slices.ContainsFunc(w.clusters, func(c *cluster) bool { return slices.ContainsFunc(c.instances, serves) })
+	return slices.ContainsFunc(w.clusters, func(c *cluster) bool { return c.passesHealthCheck(address) })
 }
 
 func (w *world) imageID(date int) string {
