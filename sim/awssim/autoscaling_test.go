@@ -238,7 +238,7 @@ func TestAPendingInstanceCannotBeProtected(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 2)
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), DesiredCapacity: aws.Int32(2)})
-	f.clock.Advance(scalingInterval)
+	f.clock.Advance(10 * time.Second)
 
 	protect := &asg.SetInstanceProtectionInput{AutoScalingGroupName: new("nodes"), ProtectedFromScaleIn: new(true)}
 	for _, i := range f.describe(t, "nodes").Instances {
