@@ -424,6 +424,7 @@ func (c *cluster) observeTakeOuts(by actor) {
 		i.isCordoned = c.kube.cordoned[i.ID]
 		if !i.isCordoned && !i.isDeregistered && !i.isDetached() {
 			i.takenOutAt = time.Time{}
+			i.isSurplus = false
 			i.endsSurge = false
 			continue
 		}
@@ -436,6 +437,7 @@ func (c *cluster) observeTakeOuts(by actor) {
 		i.takenOutAt = cmp.Or(i.takenOutAt, time.Now())
 		if isNew && by == byQuorate && i.works() {
 			c.logf("Quorate takes %s out (detached %t, serving %t)", i.name, i.isDetached(), i.isServing())
+			i.isSurplus = c.isScalingDown(i.group)
 			i.endsSurge = c.isLeftOfSurge(i)
 			c.recordLeavingTarget(i)
 			c.checker.onTakeOut(c, i)

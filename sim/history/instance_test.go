@@ -50,6 +50,8 @@ type instance struct {
 	unhealthyUntil time.Time
 	// volumeUsedAt is when it last had a pod of the application. It is zero once that pod's volume is detached.
 	volumeUsedAt time.Time
+	// isSurplus means that Quorate has taken it out in a scale-down. If it is detached, it may outlast that.
+	isSurplus bool
 	// endsSurge means that it is up to date, and that Quorate has taken it out to give its group's surge back.
 	endsSurge bool
 	// hasDrainingConnections means that its deregistration has begun, and the delay for open connections is not over.

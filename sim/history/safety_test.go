@@ -231,9 +231,12 @@ func spreadsDamage(c *cluster, taken *instance) string {
 // isPaced reports whether the group's rollingUpdate settings decide how many of its nodes are out. They do not in a scale-down
 // or after a restore, and Quorate cannot know at once what others have just done to the group.
 func (c *cluster) isPaced(g *group) bool {
-	isShrinking := slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.size() })
 	isSurprised := time.Since(g.disturbedAt) < time.Minute
-	return !isControlPlane(g.name) && !isPool(g.name) && !isShrinking && !isSurprised && !c.isExcused(restoring, g.name)
+	return !isControlPlane(g.name) && !isPool(g.name) && !c.isScalingDown(g) && !isSurprised && !c.isExcused(restoring, g.name)
+}
+
+func (c *cluster) isScalingDown(g *group) bool {
+	return slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.size() })
 }
 
 func exceedsUnavailable(c *cluster, taken *instance) string {
@@ -360,7 +363,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	if removed.isControlPlane() && (c.hasOutdatedVolume(removed) || c.mayGiveUpQuorum()) {
 		return ""
 	}
-	if !removed.isControlPlane() && (!c.isPaced(g) || removed.endsSurge || (g.isShrinking && g.endsSurge)) {
+	if !removed.isControlPlane() && (!c.isPaced(g) || removed.isSurplus || removed.endsSurge || (g.isShrinking && g.endsSurge)) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s, which is up to date and needs no repair", removed.name)
@@ -418,12 +421,12 @@ func breaksHold(c *cluster, removed *instance) string {
 	}
 
 	// The confirmation of a restore passes a freeze, also for the workers that the restore makes stale.
-	// So does the revert of an unfinished rollout.
+	// So do the revert of an unfinished rollout, and the end of a surge.
 	g := removed.group
 	isReverted := removed.Template != g.Launches && g.isRevert(g.Launches)
 	began := cmp.Or(removed.takenOutAt, time.Now())
 	forbids := func(head *commit) bool { return head.isStoppedAt(began) && head.isStoppedAt(began.Add(-time.Minute)) }
-	if c.predatesRestore(removed) || isReverted {
+	if c.predatesRestore(removed) || isReverted || removed.endsSurge {
 		forbids = (*commit).isPaused
 	}
 

@@ -79,6 +79,7 @@ func (g *group) settleCapacity() {
 	if !g.isRaised() {
 		g.raised = 0
 		g.lostCapacity = 0
+		g.isSurgeCanceled = false
 	}
 }
 

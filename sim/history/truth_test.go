@@ -148,10 +148,11 @@ func (c *cluster) differenceIn(includes func(*group) bool) string {
 
 		wantGroup, isWanted := want.Groups[g.name]
 		outdated := c.count(g, func(i *instance) bool { return i.stays() && (i.Template != g.Launches || i.needsUpdate) })
+		keepsSurge := wantGroup.Held && g.isMaxRaised
 		switch {
 		case !isWanted:
 			return g.name + " still exists"
-		case g.Min != wantGroup.Min || g.Max != wantGroup.Max:
+		case g.Min != wantGroup.Min || (g.Max != wantGroup.Max && !keepsSurge):
 			return g.name + " has other sizes than Git"
 		case g.Launches != c.operator.wanted(g):
 			return g.name + " launches another template than Git has"
