@@ -231,9 +231,12 @@ func spreadsDamage(c *cluster, taken *instance) string {
 // isPaced reports whether the group's rollingUpdate settings decide how many of its nodes are out. They do not in a scale-down
 // or after a restore, and Quorate cannot know at once what others have just done to the group.
 func (c *cluster) isPaced(g *group) bool {
-	isShrinking := slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.size() })
 	isSurprised := time.Since(g.disturbedAt) < time.Minute
-	return !isControlPlane(g.name) && !isPool(g.name) && !isShrinking && !isSurprised && !c.isExcused(restoring, g.name)
+	return !isControlPlane(g.name) && !isPool(g.name) && !c.isScalingDown(g) && !isSurprised && !c.isExcused(restoring, g.name)
+}
+
+func (c *cluster) isScalingDown(g *group) bool {
+	return slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.size() })
 }
 
 func exceedsUnavailable(c *cluster, taken *instance) string {
@@ -264,19 +267,16 @@ func spendsFailedSurge(c *cluster, taken *instance) string {
 	return fmt.Sprintf("Quorate cordoned %s after its surge had failed to launch, and only %d of %d nodes serve", taken.name, serving, needed)
 }
 
-func exceedsSurge(c *cluster, taken *instance) string {
-	detached := c.count(taken.group, (*instance).isDetached) + taken.group.raised
-	if (!taken.isServing() && !taken.group.hasIngress) || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.isExcused(faulted, taken.group.name) {
-		return ""
-	}
-	return fmt.Sprintf("%s has a surge of %d nodes", taken.group.name, detached)
+// isDraining reports whether a node counts against a batch and parallel-groups at the moment when another, or itself, is taken out.
+func (c *cluster) isDraining(i, taken *instance) bool {
+	return i.stays() && i.works() && i.isCordoned && (i == taken || !c.isEmpty(i))
 }
 
 // exceedsBatch is about scale-downs and deletions.
 func exceedsBatch(c *cluster, taken *instance) string {
 	g := taken.group
 	want := c.operator.head()
-	cordoned := c.count(g, func(i *instance) bool { return i.stays() && i.works() && i.isCordoned })
+	cordoned := c.count(g, func(i *instance) bool { return c.isDraining(i, taken) })
 	if want.Groups[g.name].Max >= g.size() || cordoned <= want.Surge+want.Unavailable {
 		return ""
 	}
@@ -313,16 +313,12 @@ func skipsCanary(c *cluster, taken *instance) string {
 func drainsTooManyGroups(c *cluster, taken *instance) string {
 	draining := map[string]bool{}
 	for _, i := range c.instances {
-		if !i.isControlPlane() && i.isCordoned && i.stays() && i.works() && c.operator.isGood(i.Template) {
+		if !i.isControlPlane() && c.isDraining(i, taken) && c.operator.isGood(i.Template) {
 			draining[i.group.name] = true
 		}
 	}
 
-	limit := 1
-	if c.operator.head().Annotations["parallel-groups"] != "" {
-		limit = 2
-	}
-	if !taken.isCordoned || !draining[taken.group.name] || len(draining) <= limit {
+	if !taken.isCordoned || !draining[taken.group.name] || len(draining) <= c.operator.head().parallelGroups() {
 		return ""
 	}
 	return fmt.Sprintf("Quorate drains %v at once", slices.Sorted(maps.Keys(draining)))
@@ -367,7 +363,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	if removed.isControlPlane() && (c.hasOutdatedVolume(removed) || c.mayGiveUpQuorum()) {
 		return ""
 	}
-	if !removed.isControlPlane() && (!c.isPaced(g) || (g.isShrinking && g.endsSurge)) {
+	if !removed.isControlPlane() && (!c.isPaced(g) || removed.isSurplus || removed.endsSurge || (g.isShrinking && g.endsSurge)) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s, which is up to date and needs no repair", removed.name)
@@ -386,8 +382,8 @@ func undoesScaleUp(c *cluster, removed *instance) string {
 	g := removed.group
 	wanted := c.operator.head().Groups[g.name].Max
 
-	// A swap lowers the capacity too, to make room for a detached instance. So does the end of a surge.
-	isScaleDown := g.isShrinking && !g.endsSurge && g.Desired >= wanted && c.count(g, (*instance).isDetached) == 0
+	// The end of a surge lowers the capacity too.
+	isScaleDown := g.isShrinking && !g.endsSurge && g.Desired >= wanted && c.countSurge(g) == 0
 	if removed.isControlPlane() || c.operator.asksToResize(g) || !isScaleDown {
 		return ""
 	}
@@ -425,12 +421,12 @@ func breaksHold(c *cluster, removed *instance) string {
 	}
 
 	// The confirmation of a restore passes a freeze, also for the workers that the restore makes stale.
-	// So does the revert of an unfinished rollout.
+	// So do the revert of an unfinished rollout, and the end of a surge.
 	g := removed.group
 	isReverted := removed.Template != g.Launches && g.isRevert(g.Launches)
 	began := cmp.Or(removed.takenOutAt, time.Now())
 	forbids := func(head *commit) bool { return head.isStoppedAt(began) && head.isStoppedAt(began.Add(-time.Minute)) }
-	if c.predatesRestore(removed) || isReverted {
+	if c.predatesRestore(removed) || isReverted || removed.endsSurge {
 		forbids = (*commit).isPaused
 	}
 
