@@ -73,7 +73,7 @@ func (s scenario) applyAdvice(n input.ControlPlaneGroup, a action.Advice) scenar
 			delete(s.tags, key)
 		}
 	case action.VerbHalt:
-		s.tags[topology.TagHalted] = rollout.Record{}.HaltMark(topology.Topology{}, n.Group, a.Instance, "ami-7").String()
+		s.tags[topology.TagHalted] = rollout.Record{}.HaltMark(input.Cluster{}, n.Group, a.Instance, "ami-7").String()
 		s.halts++
 	case action.VerbRollBackGroup:
 		s.pinned = n.Marks.Halt.LastGoodVersion

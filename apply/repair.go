@@ -190,9 +190,8 @@ func (e *executor) haltRollout(ctx context.Context, group input.Group, advice ac
 		_ = e.recorder.Update(ctx, func(s *rollout.State) { s.Record.RecordRefusal(group.Ref, group.Refusal) })
 	}
 
-	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), group, advice.Instance, image)
+	mark := e.in.Rollout.Record.HaltMark(e.in.Cluster, group, advice.Instance, image)
 	mark.KeepsNodes = advice.KeepsNodes
-	mark.Launch = rollout.HashFailedSettings(e.in.Cluster, group.Ref)
 	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
 }
 

@@ -81,6 +81,7 @@ func (m manifest) toCluster() Cluster {
 		Digest:            m.digest(),
 		SpecDigest:        m.specDigest(),
 		UnsizedDigest:     m.unsizedDigest(),
+		UntaggedDigest:    m.untaggedDigest(),
 		Policy:            m.readPolicy(),
 		Rolling:           m.rollingUpdates(),
 		KubernetesVersion: m.Spec.KubernetesVersion,

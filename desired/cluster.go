@@ -25,6 +25,8 @@ type Cluster struct {
 	SpecDigest string
 	// UnsizedDigest is SpecDigest without minSize and maxSize of the worker groups.
 	UnsizedDigest string
+	// UntaggedDigest is UnsizedDigest without the cloudLabels of the cluster and of its groups.
+	UntaggedDigest string
 	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
 	SecretsDigest string
 	// ChangedSecrets are the keysets and secrets that the state store has in a version whose public part is not published yet, as

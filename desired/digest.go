@@ -72,6 +72,19 @@ func (m manifest) unsizedDigest() string {
 	return m.specDigest()
 }
 
+// untaggedDigest returns [Cluster.UntaggedDigest].
+func (m manifest) untaggedDigest() string {
+	m.Raw = maps.Clone(m.Raw)
+	delete(m.Raw, "cloudLabels")
+
+	m.groups = slices.Clone(m.groups)
+	for i, group := range m.groups {
+		m.groups[i].Raw = maps.Clone(group.Raw)
+		delete(m.groups[i].Raw, "cloudLabels")
+	}
+	return m.unsizedDigest()
+}
+
 func encodeMetadata(m kopsspec.Metadata) string {
 	return fmt.Sprintf(metadataEncoding, m.Name, m.Labels, m.Annotations)
 }

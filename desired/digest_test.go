@@ -68,7 +68,7 @@ func TestStoredDigestStaysValid(t *testing.T) {
 	}
 }
 
-func TestUnsizedDigestIgnoresOnlyTheSizesOfWorkers(t *testing.T) {
+func TestDigestsIgnoreOnlySizesAndTags(t *testing.T) {
 	buildWith := func(old, replacement string) Cluster {
 		clusters, problems := Build([]File{{Name: "a.yaml", Data: []byte(strings.ReplaceAll(string(examples.HA), old, replacement))}})
 		if len(clusters) != 1 {
@@ -83,5 +83,12 @@ func TestUnsizedDigestIgnoresOnlyTheSizesOfWorkers(t *testing.T) {
 	}
 	if buildWith("t3.medium", "m5.large").UnsizedDigest == plain.UnsizedDigest {
 		t.Error("another machineType leaves the digest as it is")
+	}
+
+	if buildWith("\nspec:\n", "\nspec:\n  cloudLabels: {cost-center: shop}\n").UntaggedDigest != plain.UntaggedDigest {
+		t.Error("a cloud tag changes the untagged digest")
+	}
+	if buildWith("t3.medium", "m5.large").UntaggedDigest == plain.UntaggedDigest {
+		t.Error("another machineType leaves the untagged digest as it is")
 	}
 }

@@ -1,6 +1,9 @@
 package diff
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -19,18 +22,52 @@ func BootRevision(cluster topology.Topology, group topology.AutoScalingGroup) st
 		return group.Template
 	}
 
-	userKeys := slices.DeleteFunc(slices.Collect(maps.Keys(template.Tags)), isReservedTag)
+	hasLabels := slices.ContainsFunc(listUserTags(template), isLabelTag)
+	if hasLabels && findRebootLoss(template, group.BootFiles) == "" {
+		return hashWithoutTags(template, group.BootFiles)
+	}
+	return hashWithoutTags(template, nil)
+}
+
+// LaunchRevision returns a digest of what the manifests say about a new instance of a desired group, apart from tags and labels: its
+// template, its launch settings, and the files that it reads at boot.
+//
+// Unlike [BootRevision], it stays the same whichever template versions and instances AWS has. Those decide whether the template has
+// a [topology.LaunchTemplate.EtcdSetup], and by which name it refers to its AMI. ids resolve that name.
+func LaunchRevision(want topology.Topology, group topology.AutoScalingGroup, ids topology.Bindings) string {
+	template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
+	template.Image = cmp.Or(ids[topology.Ref{Kind: topology.KindImage, Name: template.Image}], template.Image)
+	template.EtcdSetup = ""
+
+	sum := sha256.New()
+	fmt.Fprintln(sum, hashWithoutTags(template, group.BootFiles), group.LaunchSettings().Digest())
+	fmt.Fprintln(sum, topology.FindSharedBootFiles(want, group).Digest())
+	for _, file := range group.BootFiles {
+		if !file.IsNodeupConfig() { // an etcd manifest
+			fmt.Fprintln(sum, file.Path, file.Hash(), topology.EtcdVersions(want))
+		}
+	}
+	return fmt.Sprintf("%.4x", sum.Sum(nil))
+}
+
+// hashWithoutTags returns the digest of a template without the user's tags. If its nodeup configuration is among files, that counts
+// without the user's labels.
+func hashWithoutTags(template topology.LaunchTemplate, files []topology.BootFile) string {
+	userKeys := listUserTags(template)
 	template.Tags = KeyChange{Remove: userKeys}.Apply(template.Tags)
 
-	hasLabelsInPlace := slices.ContainsFunc(userKeys, isLabelTag) && findRebootLoss(template, group.BootFiles) == ""
 	configHash := template.BootHash()
-	for _, file := range group.BootFiles {
-		if hasLabelsInPlace && file.Hash() == configHash {
+	for _, file := range files {
+		if file.Hash() == configHash {
 			configHash = withLabelsOf(file, nil, userKeys).Hash()
 		}
 	}
 	template.UserData = template.UserDataWithoutHash() + configHash
 	return template.Digest()
+}
+
+func listUserTags(template topology.LaunchTemplate) []string {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(template.Tags)), isReservedTag)
 }
 
 // MayFix reports whether the template want changes what may have failed in an attempt to go from one template to another. That is

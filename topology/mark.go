@@ -80,12 +80,25 @@ func ParseMarks(tags Tags) Marks {
 	return marks
 }
 
+// ManifestDigests record what the manifests said when a group was given a launch template.
+type ManifestDigests struct {
+	// Spec covers their text, apart from cloud tags and the sizes of worker groups, and the images that they follow.
+	Spec string
+	// Boot covers what kops makes of that for a new instance of the group, apart from tags and labels, and its [LaunchSettings].
+	Boot string
+}
+
+// IsSet reports whether the manifests are known.
+func (d ManifestDigests) IsSet() bool { return d.Spec != "" }
+
 // A WayBack is the value of [TagRolledFrom].
 type WayBack struct {
 	// At is when the attempt began.
 	At time.Time
 	// Version is the launch template version that a rollback copies. Digest is that of the template that the attempt writes.
 	Version, Digest string
+	// Manifests are those that the attempt last worked for. A halt blames them if it comes while later ones have to wait.
+	Manifests ManifestDigests
 	// Accepted is the newest version that Auto Scaling has accepted for the group.
 	Accepted string
 	// Copy is the version that Quorate's own rollback has written, or is about to write.
@@ -123,6 +136,8 @@ func (w *WayBack) fields() []tagField {
 		{key: "accepted", value: &w.Accepted},
 		{key: "copy", value: &w.Copy},
 		{key: "launch", value: &w.Launch},
+		{key: "spec", value: &w.Manifests.Spec},
+		{key: "boot", value: &w.Manifests.Boot},
 		{key: "restores", value: &w.Restores},
 		{key: "irreversible", value: &w.Irreversible},
 		{key: "held", value: &w.Held},
@@ -134,9 +149,9 @@ type Halt struct {
 	At time.Time
 	// Version is the launch template version that has failed. Digest, Image and Instance are its digest, its AMI and its instance.
 	Version, Digest, Image, Instance string
-	// Launch is the [LaunchSettings.Digest] of the settings that have failed with it. Addons has a hash of each addon that the rollout
-	// has changed, separated by commas.
-	Launch, Addons string
+	// Manifests are those that have failed. Addons has a hash of each addon that the rollout has changed, separated by commas.
+	Manifests ManifestDigests
+	Addons    string
 
 	// LastGoodVersion is what the group rolls back to, or "". Count is how often that has been written.
 	LastGoodVersion string
@@ -166,7 +181,8 @@ func (h *Halt) fields() []tagField {
 		{key: "image", value: &h.Image},
 		{key: "count", value: &h.Count},
 		{key: "refused", value: &h.Refused},
-		{key: "launch", value: &h.Launch},
+		{key: "spec", value: &h.Manifests.Spec},
+		{key: "boot", value: &h.Manifests.Boot},
 		{key: "irreversible", value: &h.Irreversible},
 		{key: "keep", value: &h.KeepsNodes},
 	}

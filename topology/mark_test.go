@@ -22,7 +22,7 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 			Digest:       "0123456789ab",
 			Image:        "ami-0123456789abcdef0",
 			Instance:     "i-0123456789abcdef0",
-			Launch:       "01234567",
+			Manifests:    ManifestDigests{Spec: "01234567", Boot: "89abcdef"},
 			Addons:       addons,
 			Count:        3,
 			Refused:      "9999",
@@ -35,6 +35,7 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 			Accepted:     "7",
 			Copy:         "8",
 			Launch:       "l1",
+			Manifests:    ManifestDigests{Spec: "s1", Boot: "b1"},
 			Restores:     "mixed,subnets",
 			Limit:        time.Hour,
 			Irreversible: true,
@@ -47,9 +48,9 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 	}
 	stored := Tags{
 		"quorate.dev/halted": at + " for=0123456789ab addons=" + addons + " instance=i-0123456789abcdef0 version=10000" +
-			" image=ami-0123456789abcdef0 count=3 refused=9999 launch=01234567 irreversible=true",
-		"quorate.dev/rolled-from": at + " for=d1 version=6 limit=1h0m0s accepted=7 copy=8 launch=l1 restores=mixed,subnets" +
-			" irreversible=true held=true",
+			" image=ami-0123456789abcdef0 count=3 refused=9999 spec=01234567 boot=89abcdef irreversible=true",
+		"quorate.dev/rolled-from": at + " for=d1 version=6 limit=1h0m0s accepted=7 copy=8 launch=l1 spec=s1 boot=b1" +
+			" restores=mixed,subnets irreversible=true held=true",
 		"quorate.dev/ended":     at + " for=d1 instance=i-1 count=3",
 		"quorate.dev/unhealthy": at + " instance=i-2 doubt=true",
 		"quorate.dev/limits":    at,

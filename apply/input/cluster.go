@@ -41,8 +41,10 @@ type Cluster struct {
 	Growth []diff.Change
 
 	// Digest is the SpecDigest of the manifests, so a pause or a confirmation restarts no limit.
-	Digest        string
-	Confirmations confirm.Scope
+	Digest string
+	// UntaggedDigest is that of the manifests, with the images that they follow.
+	UntaggedDigest string
+	Confirmations  confirm.Scope
 	// Approved has the rolling update settings of each group, from the last manifests that were allowed to proceed.
 	Approved map[topology.Ref]topology.RollingUpdate
 

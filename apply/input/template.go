@@ -182,32 +182,25 @@ func (in Cluster) FindLostImage(group topology.AutoScalingGroup) condition.Condi
 	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
 }
 
-// MayFixTemplate is [diff.MayFix] for a group of want, and for its attempt at the given version of its launch template. If either
-// template is unknown, any other digest than attempted counts as a fix.
-func MayFixTemplate(want topology.Topology, facts actual.Facts, ref topology.Ref, version, attempted string) bool {
-	group, _ := topology.Find[topology.AutoScalingGroup](want, ref)
-	versions := facts.TemplateVersions[group.LaunchTemplate]
-	to, wasRead := versions[version]
-
-	// This release may read more of a version than the one that has stored its digest.
-	isUnchanged := group.Template == attempted || (wasRead && group.Template == to.Digest)
-	if isUnchanged || group.BootFilesPending != "" {
+// HasNewerTemplate reports whether the plan that is being applied replaces a group's template with one that may fix it. If either
+// template is unknown, any other digest counts.
+func (in Cluster) HasNewerTemplate(ref topology.Ref) bool {
+	want, _ := topology.Find[topology.AutoScalingGroup](in.Want, ref)
+	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	if !in.Mode.AppliesPlan() || want.Template == have.Template || want.BootFilesPending != "" {
 		return false
 	}
 
-	template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
-	if !wasRead || template.Digest() != group.Template {
+	template, _ := topology.Find[topology.LaunchTemplate](in.Want, want.LaunchTemplate)
+	versions := in.Facts.TemplateVersions[want.LaunchTemplate]
+	launched, wasRead := versions[in.Facts.LaunchedVersions[ref]]
+	if want.Template == launched.Digest && wasRead {
+		return false
+	}
+	if !wasRead || template.Digest() != want.Template {
 		return true
 	}
-
-	from := versions[topology.ParseMarks(facts.Marks[ref]).RolledFrom.Version]
-	return diff.MayFix(template, group.BootFiles, from.Content, to.Content)
-}
-
-// HasNewerTemplate reports whether the plan that is being applied replaces a group's template with one that may fix it.
-func (in Cluster) HasNewerTemplate(group topology.Ref) bool {
-	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), group)
-	return in.Mode.AppliesPlan() && MayFixTemplate(in.Want, in.Facts, group, in.Facts.LaunchedVersions[group], have.Template)
+	return diff.MayFix(template, want.BootFiles, versions[in.MarksOf(ref).RolledFrom.Version].Content, launched.Content)
 }
 
 // IsRevert reports whether the manifests want the launch template back that a group's unfinished attempt began from.

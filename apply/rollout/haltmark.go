@@ -3,11 +3,11 @@ package rollout
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
@@ -23,16 +23,23 @@ const addonHashBytes = 2
 
 // HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
 // that cannot be undone gets no version to roll back to, unless it has never launched an instance.
-func (r Record) HaltMark(have topology.Topology, group input.Group, instance, image string) topology.Halt {
-	current, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref)
+func (r Record) HaltMark(in input.Cluster, group input.Group, instance, image string) topology.Halt {
+	// While the manifests have to wait, they may have other addons than those that the rollout has installed.
+	installed := in.Have()
+	if appliesManifests(in, group.Ref) {
+		installed = in.Committed
+	}
+
+	current, _ := topology.Find[topology.AutoScalingGroup](in.Have(), group.Ref)
 	addons := slices.Sorted(maps.Keys(r.Addons))
 	halt := topology.Halt{
-		At:       group.Now,
-		Instance: instance,
-		Version:  group.Version,
-		Image:    image,
-		Digest:   current.Template,
-		Addons:   hashAddons(have, addons[:min(len(addons), maxHaltAddons)]),
+		At:        group.Now,
+		Instance:  instance,
+		Version:   group.Version,
+		Image:     image,
+		Digest:    current.Template,
+		Manifests: hashAttemptedManifests(in, group.Ref, group.Marks.RolledFrom),
+		Addons:    hashAddons(installed, addons[:min(len(addons), maxHaltAddons)]),
 	}
 	if group.Refusal != "" {
 		halt.Refused = group.Version
@@ -53,27 +60,38 @@ func failedBeforeFirstLaunch(group input.Group) bool {
 	return launchesFail || refusedBeforeLaunch
 }
 
-// HashFailedSettings returns the digest of the launch settings that a halt blames. Those are the manifests', which AWS may have
-// refused or drift may have replaced, unless the manifests have others that Quorate may not try yet. It returns "" without a plan.
-func HashFailedSettings(in input.Cluster, group topology.Ref) string {
-	committed, isPlanned := topology.Find[topology.AutoScalingGroup](in.Committed, group)
-	if !isPlanned {
-		return ""
-	}
-
-	wantsOthers := slices.ContainsFunc(topology.LaunchFields, in.Proposed.Plan.Change(group).Has)
-	if in.Mode.AppliesPlan() || !wantsOthers {
-		return committed.LaunchSettings().Digest()
-	}
-
-	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), group)
-	return have.LaunchSettings().Digest()
+// appliesManifests reports whether this reconcile works towards the template that the manifests have for a group.
+func appliesManifests(in input.Cluster, group topology.Ref) bool {
+	want, _ := topology.Find[topology.AutoScalingGroup](in.Want, group)
+	return in.Mode.AppliesPlan() && want.Template == in.CommittedGroup(group).Template && want.BootFilesPending == ""
 }
 
-// HasFix reports whether the manifests have changed what failed: the group's template, its launch settings, or an addon of that
-// rollout.
-func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt topology.Halt) bool {
-	wanted, stays := topology.Find[topology.AutoScalingGroup](want, group)
+// hashAttemptedManifests returns the digests of the manifests that a group's attempt works for. Those that have to wait have not
+// been tried, and may be the fix.
+func hashAttemptedManifests(in input.Cluster, group topology.Ref, from topology.WayBack) topology.ManifestDigests {
+	if from.Manifests.IsSet() && !appliesManifests(in, group) {
+		return from.Manifests
+	}
+	return hashManifests(in, group)
+}
+
+// hashManifests returns the digests of the present manifests, or zero if they are unknown or lack the group.
+func hashManifests(in input.Cluster, ref topology.Ref) topology.ManifestDigests {
+	group, isPlanned := topology.Find[topology.AutoScalingGroup](in.Committed, ref)
+	if !isPlanned || group.BootFilesPending != "" {
+		return topology.ManifestDigests{}
+	}
+
+	return topology.ManifestDigests{
+		Spec: fmt.Sprintf("%.4x", sha256.Sum256([]byte(in.UntaggedDigest))),
+		Boot: diff.LaunchRevision(in.Committed, group, in.Bindings),
+	}
+}
+
+// HasFix reports whether a commit has changed what failed: the group's template, its launch settings, or an addon of that rollout.
+// It compares the manifests of the halt with the present ones. What the group launches or runs now does not count.
+func HasFix(in input.Cluster, group topology.Ref, halt topology.Halt) bool {
+	wanted, stays := topology.Find[topology.AutoScalingGroup](in.Committed, group)
 	if !stays {
 		return true
 	}
@@ -81,9 +99,27 @@ func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt
 		return false // its template is not known yet
 	}
 
-	hasOtherTemplate := input.MayFixTemplate(want, facts, group, halt.Version, halt.Digest)
-	hasOtherSettings := halt.Launch != "" && halt.Launch != wanted.LaunchSettings().Digest()
-	return hasOtherTemplate || hasOtherSettings || changesAddonOf(halt, want)
+	// kops also renders keys and addresses, which change without a commit. So its output counts only if the text has changed too.
+	then, now := halt.Manifests, hashManifests(in, group)
+	isEdited := then.IsSet() && now.Spec != then.Spec
+	if isEdited && (now.Boot != then.Boot || changesAddonOf(halt, in.Committed)) {
+		return true
+	}
+
+	// The tags that the manifests had are in the attempt's two template versions, which no client can edit.
+	from := in.MarksOf(group).RolledFrom
+	versions := in.Facts.TemplateVersions[wanted.LaunchTemplate]
+	failed, wasRead := versions[halt.Version]
+	template, _ := topology.Find[topology.LaunchTemplate](in.Committed, wanted.LaunchTemplate)
+	retagged := failed.Content
+	retagged.Tags = template.Tags
+	if wasRead && diff.MayFix(retagged, nil, versions[from.Version].Content, failed.Content) {
+		return true
+	}
+
+	// A revert that was marked, but not written before the halt, has been recorded in place of the manifests that failed.
+	isRevert := wanted.Template == versions[from.Version].Digest && wanted.Template != halt.Digest
+	return isRevert && wanted.Template == from.Digest
 }
 
 // changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.

@@ -28,7 +28,9 @@ func beginRoll(in Input, group topology.AutoScalingGroup) action.Decision {
 	case !in.Live.UsesLaunchTemplate:
 		return action.Decision{}
 	case keepsTemplate && marks.RolledFrom.IsSet():
-		return saveWayBack(change, marks.RolledFrom, marks.RolledFrom)
+		from := marks.RolledFrom
+		from.Manifests = hashAttemptedManifests(in.Cluster, change.Ref, from)
+		return saveWayBack(change, marks.RolledFrom, from)
 	}
 
 	// Once another zone has the upgrade, no commit can undo it. A failed node then does not wait for Git.
@@ -130,6 +132,7 @@ func markWayBack(in Input, group topology.AutoScalingGroup, from topology.WayBac
 	}
 
 	from.Digest = group.Template
+	from.Manifests = hashAttemptedManifests(in.Cluster, ref, from)
 	from.Irreversible = from.Irreversible || irreversible
 	from.Held = in.Rolling[ref].Held
 	return from

@@ -28,9 +28,9 @@ var answers = []struct {
 	},
 	{
 		question: "may this commit be the fix?",
-		ask:      "input.MayFixTemplate",
+		ask:      "rollout.HasFix after a halt, and input.Cluster.HasNewerTemplate before one",
 		name:     "MayFix",
-		files:    []string{"apply/input/template.go"},
+		files:    []string{"apply/input/template.go", "apply/rollout/haltmark.go"},
 	},
 	{
 		question: "how much of its time has a template used?",

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/diff"
@@ -228,6 +230,39 @@ func TestAReleasedTemplateIsCheckedAgain(t *testing.T) {
 
 		if got := n.sim.describeLosses(); got != lost || !n.last.Report.Halted() {
 			t.Errorf("want a halt without a loss, got %s: %s", got, n.last.Report.Reason())
+		}
+	})
+}
+
+// kops writes the failed template without the digest of the etcd setup, so the desired template loses its own.
+func TestKopsDoesNotEndAHalt(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.process.usePlainKops(t, "us-east-1")
+		good := strings.Replace(small, "  - name: main\n", "  - name: main\n    manager: {logLevel: 1}\n", 1)
+		n.commitManifest(good, "good")
+		n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
+
+		zoneA := controlPlaneGroup("a")
+		n.sim.region.SetBootHook(failBootsOfVersion(3))
+		n.commitManifest(strings.ReplaceAll(good, "server-20251001", "server-20260601"), "bad")
+		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
+		n.reconcileForMinutes(10)
+		lost := n.sim.describeLosses()
+
+		kops := newOperator(t, n.sim)
+		_, err := kops.EC2.CreateLaunchTemplateVersion(t.Context(), &ec2.CreateLaunchTemplateVersionInput{
+			LaunchTemplateName: &zoneA,
+			SourceVersion:      new("3"),
+			VersionDescription: new(""),
+			LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "t3.medium"},
+		})
+		kops.must(err)
+		n.reconcileForMinutes(10)
+
+		if got := n.sim.describeLosses(); got != lost || !n.last.Report.Halted() {
+			t.Errorf("want a halt without a further loss, got %s after %s: %s", got, lost, n.last.Report.Reason())
 		}
 	})
 }

@@ -98,12 +98,13 @@ func (d *draft) reviewHalts() {
 		return
 	}
 
+	in := d.Input(d.manifests)
 	for _, group := range slices.SortedFunc(maps.Keys(d.State.Facts.Marks), topology.CompareRefs) {
 		halt := topology.ParseMarks(d.State.Facts.Marks[group]).Halt
 		if !halt.IsSet() {
 			continue
 		}
-		if rollout.HasFix(d.Cluster.Topology, d.State.Facts, group, halt) {
+		if rollout.HasFix(in, group, halt) {
 			d.endedHalts[group] = halt
 			continue
 		}
