@@ -13,7 +13,7 @@ import (
 
 // A Status is what Quorate knows of a group beyond its observation. It is stored as JSON, and is zero for a group at rest.
 type Status struct {
-	// Tags has the halt, the way back and the count of repairs, in the form in which they are published on the group.
+	// Tags has the halt, the way back, the surge and the count of repairs, in the form in which they are published on the group.
 	Tags topology.Tags `json:"tags,omitempty"`
 	// LostAt is when the attempt was found without its record. It is zero again once a user has confirmed or reverted the attempt.
 	LostAt time.Time `json:"lostAt,omitzero"`
@@ -115,6 +115,11 @@ func Advance(previous Status, seen Observation, want Revision, now time.Time) St
 	// kops deletes the tags, so they are published again, unless the operator has finished the attempt with kops.
 	if wasRolledWithKops(topology.ParseMarks(next.Tags), seen, want) {
 		next.Tags = nil
+	}
+
+	// The group's own tag is the newest. Without the copy, it would keep its surge for good after kops has deleted that.
+	if surge := cmp.Or(seen.Tags[topology.TagSurge], previous.Tags[topology.TagSurge]); surge != "" {
+		next.Tags = next.Tags.With(topology.Tags{topology.TagSurge: surge})
 	}
 
 	// A halt for a failure needs its own confirmation, which covers the lost record too.

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// publishedTags are the marks that forbid something, or that a rollback needs.
-var publishedTags = []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated}
+// publishedTags are the marks that forbid something, that a rollback needs, or that say what Quorate has borrowed.
+var publishedTags = []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated, topology.TagSurge}
 
 // selectPublished returns a copy of tags with only the [publishedTags] that have a value.
 func selectPublished(tags topology.Tags) topology.Tags {
@@ -61,6 +61,9 @@ func (s Status) ListUnpublished(tags topology.Tags) map[string]fmt.Stringer {
 	}
 	if saved.Terminated.IsSet() && !found.Terminated.IsSet() {
 		missing[topology.TagTerminated] = saved.Terminated
+	}
+	if surge := topology.ParseSurge(s.Tags); surge.IsSet() && !topology.ParseSurge(tags).IsSet() {
+		missing[topology.TagSurge] = surge
 	}
 	return missing
 }

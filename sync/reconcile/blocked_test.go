@@ -224,23 +224,23 @@ func TestARepairCausesDowntimeOnlyIfTheAppliedAndTheNewestCommitAllowIt(t *testi
 func TestAFrozenCommitDoesNotOverrideDrainAndTerminate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		single := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1) // so that the detached worker is the next to go
+		single := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1) // so that the old worker is the next to go
 		n := newRecordedScenario(t, single)
 		bigger := withWorkerSpec(single, "rootVolumeSize: 200")
 		n.commitManifest(bigger, "surge")
-		n.until("a worker is detached", time.Hour, n.hasDetachedWorker)
+		n.until("the group is raised", time.Hour, func() bool { return *n.group(workers).DesiredCapacity == 2 })
 		n.commitManifest(withWorkerSpec(bigger, hold), "hold")
 		n.until("the hold is applied", time.Hour, n.isConverged)
 
 		n.commitFrozen(bigger)
 		n.reconcileForMinutes(5)
-		if _, detached := n.countWorkers(); detached != 1 {
-			t.Errorf("%d detached workers are running, want 1", detached)
+		if running, _ := n.countWorkers(); running != 2 {
+			t.Errorf("%d workers are running, want the held one and its successor", running)
 		}
 	})
 }
 
-func TestAFrozenCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
+func TestAFrozenCommitLeavesNoWorkerCordoned(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		surging := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1)
@@ -250,8 +250,8 @@ func TestAFrozenCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
 		n.until("the worker is drained", time.Hour, func() bool { return n.countCordoned() > 0 })
 		n.commitFrozen(withWorkerSpec(surging, "rootVolumeSize: 300"))
 		n.reconcileForMinutes(2)
-		if _, detached := n.countWorkers(); detached != 1 || n.countCordoned() > 0 {
-			t.Errorf("%d workers are detached and %d are cordoned, want 1 and 0", detached, n.countCordoned())
+		if running, _ := n.countWorkers(); running != 2 || n.countCordoned() > 0 {
+			t.Errorf("%d workers are running and %d are cordoned, want 2 and 0", running, n.countCordoned())
 		}
 	})
 }

@@ -166,7 +166,7 @@ func TestRemovingWorkersWithoutKubernetesRequiresCloudOnly(t *testing.T) {
 	})
 }
 
-func TestARollbackKeepsTheWorkerThatWasDetachedForTheSurge(t *testing.T) {
+func TestARollbackKeepsTheOldWorkers(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		full := controlPlaneOnly + withSize(workerGroup, 3)

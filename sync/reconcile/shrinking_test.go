@@ -132,14 +132,14 @@ func TestInstancesLeaveASubnetThatIsRemoved(t *testing.T) {
 	})
 }
 
-func TestAGroupThatIsRemovedInTheMiddleOfItsRollLeavesNoDetachedInstance(t *testing.T) {
+func TestAGroupThatIsRemovedInTheMiddleOfItsRollLeavesNoInstance(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		at := strings.LastIndex(small, "---\n")
 		others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
 		n := newScenario(t, small+others)
 		n.commitManifest(small[:at]+strings.Replace(small[at:], "t3.medium", "m5.large", 1)+others, "large")
-		n.until("an instance is detached", 10*time.Minute, func() bool { return n.hasReported("is detached") })
+		n.until("the group is raised", 10*time.Minute, func() bool { return n.hasReported("is launching 1 more instance") })
 		n.commitManifest(small[:at]+others, "without nodes")
 		n.until("the group is gone", 2*time.Hour, n.isConverged)
 		for _, m := range n.last.Planned.State.Instances {

@@ -129,5 +129,5 @@ func (n *scenario) nodes() map[string]kube.Node {
 // cordon leaves a node as a service does that has begun to drain it.
 func (n *scenario) cordon(instance string) {
 	n.Helper()
-	n.must(n.sim.client.Cordon(n.Context(), n.nodes()[instance]))
+	n.mustCall(n.sim.client.Cordon(n.Context(), n.nodes()[instance]))
 }

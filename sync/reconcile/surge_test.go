@@ -19,6 +19,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// fullGroup has three workers, and room for neither more nor fewer.
+var (
+	fullGroup       = controlPlaneOnly + withSize(workerGroup, 3)
+	largerFullGroup = controlPlaneOnly + strings.Replace(withSize(workerGroup, 3), "t3.medium", "m5.large", 1)
+)
+
 // newBalancedScenario attaches a load balancer to a full group. No worker is healthy in it, which must stop nothing.
 func newBalancedScenario(t *testing.T) *scenario {
 	n := newScenario(t, fullGroup)
@@ -50,6 +56,12 @@ func (n *scenario) wantNoTraceOfSurge(low, desired, high int32) {
 	for _, tag := range n.group(workers).Tags {
 		if *tag.Key == topology.TagSurge {
 			n.Errorf("the group still has the tag %s=%s", *tag.Key, *tag.Value)
+		}
+	}
+
+	for _, instance := range n.group(workers).Instances {
+		if *instance.ProtectedFromScaleIn && instance.LifecycleState == "InService" {
+			n.Errorf("%s still has scale-in protection", *instance.InstanceId)
 		}
 	}
 
@@ -142,8 +154,9 @@ func withWorkers(manifest string, size int) string {
 
 func TestAnInterruptedSurgeLeavesNoRaisedSize(t *testing.T) {
 	t.Parallel()
-	// The writes of a surge: record it, raise the sizes, terminate the last instance, restore maxSize, remove the record.
-	const writes = 5
+	// A surge begins with a protection, its record and the sizes, and ends with a termination, the protection, maxSize and the record.
+	// Each new instance is protected in between.
+	const writes = 10
 
 	for lost := int32(1); lost <= writes; lost++ {
 		t.Run(fmt.Sprint("before write ", lost), func(t *testing.T) {
@@ -156,7 +169,8 @@ func TestAnInterruptedSurgeLeavesNoRaisedSize(t *testing.T) {
 				n.sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 					body := string(call.Body)
 					resizes := strings.Contains(body, "MaxSize=") || strings.Contains(body, "ShouldDecrementDesiredCapacity=true")
-					isForSurge := call.Service == "autoscaling" && (resizes || strings.Contains(body, url.QueryEscape(topology.TagSurge)))
+					protects := strings.Contains(body, "Action=SetInstanceProtection")
+					isForSurge := call.Service == "autoscaling" && (resizes || protects || strings.Contains(body, url.QueryEscape(topology.TagSurge)))
 					if !isForSurge || sent.Add(1) != lost {
 						return awssim.Proceed
 					}
@@ -205,7 +219,7 @@ func TestARolloutNamesTheCordonedNewNodeThatItWaitsFor(t *testing.T) {
 		n.until("a new node has joined", time.Hour, func() bool {
 			for id, node := range n.nodes() {
 				if old[id].Name == "" {
-					fresh = node.Name
+					fresh = node.Name // the simulator names a node after its instance
 				}
 			}
 			return fresh != ""
@@ -214,7 +228,7 @@ func TestARolloutNamesTheCordonedNewNodeThatItWaitsFor(t *testing.T) {
 		n.sim.kubernetes.UpdateNode(fresh, func(node *corev1.Node) { node.Spec.Unschedulable = true })
 		n.reconcileForMinutes(6)
 
-		n.wantReported("someone has cordoned the new node " + fresh)
+		n.wantReported("the node of " + fresh + " is cordoned")
 		if n.hasReported("is being drained") {
 			t.Error("a node was drained, although its pods have no room")
 		}

@@ -76,8 +76,13 @@ func TestDetachingInstancesCountAsSurge(t *testing.T) {
 
 		n.commitManifest(largerWorkers, "larger")
 		size := *n.group(workers).DesiredCapacity
+
+		// Only the canary may exceed maxSurge.
+		n.until("the canary is launched", time.Hour, func() bool { return *n.group(workers).DesiredCapacity == size+1 })
+		n.until("the first old worker is gone", time.Hour, func() bool { return *n.group(workers).DesiredCapacity == size })
 		n.until("it is applied", 4*time.Hour, func() bool {
-			if desired := *n.group(workers).DesiredCapacity; desired != size {
+			_, detached := n.countWorkers()
+			if desired := *n.group(workers).DesiredCapacity; desired != size && detached > 0 {
 				t.Fatalf("the desired capacity is %d beside a detached instance, want %d with maxSurge 1", desired, size)
 			}
 			return n.isApplied()
