@@ -55,7 +55,7 @@ func (o Observer) readGroups(ctx context.Context, req Request, plane ControlPlan
 			return instance.InService() && (!expectsNode || nodes.ByInstance[instance.ID].Ready)
 		})
 		isShort := req.State.CountInService(ref) < max(have.Min, want.Min, req.State.Facts.Desired[ref])
-		hasMarks := len(req.State.Facts.Marks[ref]) > 0
+		hasMarks := req.State.Facts.Marks[ref].IsSet()
 		if isShort || hasMarks || len(unready) > 0 {
 			var details GroupDetails
 			details.Err = o.readWorkers(ctx, req, want, unready, &details)
@@ -119,7 +119,7 @@ func (o Observer) readWorkers(
 		return err
 	}
 
-	hasMarks := len(req.State.Facts.Marks[group.Ref()]) > 0
+	hasMarks := req.State.Facts.Marks[group.Ref()].IsSet()
 	switch {
 	case len(details.ActiveInstances()) < details.Desired:
 		details.Launch, err = o.AWS.LastLaunch(ctx, group.Name)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Resources are the AWS responses about the control plane, as plain values.
@@ -23,8 +24,8 @@ type Resources struct {
 // A Group is an Auto Scaling group as it is now.
 type Group struct {
 	Instances []GroupInstance
-	// Marks are the tags in which Quorate records rollouts and repairs of the group.
-	Marks topology.Tags
+	// Marks are what Quorate has recorded in the group's tags about its rollouts and repairs.
+	Marks groupstatus.Marks
 	// UsesLaunchTemplate is set if the group uses a launch template. Version is the version that it launches.
 	UsesLaunchTemplate bool
 	Version            string

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // State is the observed state of a cluster in AWS. Its Topology is the graph of the resources that the cluster owns or uses.
@@ -56,9 +57,8 @@ type Facts struct {
 	// lists that hash.
 	IPsecAddonHash string
 
-	// Marks has the tags in which Quorate records the progress of applies, rollouts and repairs, by Auto Scaling group or
-	// security group.
-	Marks map[topology.Ref]topology.Tags
+	// Marks has what Quorate has recorded in tags about applies, rollouts and repairs, by Auto Scaling group or security group.
+	Marks map[topology.Ref]groupstatus.Marks
 	// NewerTag is set if a newer release wrote one of the cluster's tags, so that nothing may be changed. Without
 	// [discovery.Scope.HealthOnly], that is an error instead.
 	NewerTag condition.Condition
@@ -146,21 +146,16 @@ func (s State) InstancesOf(group topology.Ref) []topology.Instance {
 // CountSurge returns by how many instances a rollout has raised the desired capacity of a group.
 func (s State) CountSurge(ref topology.Ref) int {
 	group, _ := topology.Find[topology.AutoScalingGroup](s.Topology, ref)
-	return topology.ParseSurge(s.Facts.Marks[ref]).Remaining(group.Min, s.Facts.Desired[ref])
+	return topology.ParseSurge(s.Facts.Marks[ref].Other).Remaining(group.Min, s.Facts.Desired[ref])
 }
 
 // SizeOf returns the desired capacity of a group without its surge.
 func (s State) SizeOf(group topology.Ref) int { return s.Facts.Desired[group] - s.CountSurge(group) }
 
-// IsInRollout reports whether the rollout of a group's launch template has begun and not ended.
-func (s State) IsInRollout(group topology.Ref) bool {
-	return topology.ParseMarks(s.Facts.Marks[group]).RolledFrom.IsSet()
-}
-
 // MayReattach reports whether a detached instance can return to its group, if the group has a place for it.
 func (s State) MayReattach(instance topology.Instance) bool {
 	// Outside a rollout, someone has detached the instance to have it replaced, as kops delete instance does.
-	if !s.IsInRollout(instance.Detached) {
+	if !s.Facts.Marks[instance.Detached].RolledFrom.IsSet() {
 		return false
 	}
 

@@ -62,7 +62,7 @@ func requireAcceptance(g input.Group, advice action.Advice) action.Advice {
 
 	why := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not checked the launch template of "+g.Ref.Name+" yet")
 	switch {
-	case g.HasNewerTemplate && !g.Marks.Halt.IsSet():
+	case g.HasNewerTemplate && !g.Marks.IsHalted:
 		return action.Advice{} // the plan is about to replace this template
 	case g.Refusal != "":
 		why = condition.Of(condition.TemplateRefused, "group", g.Ref, "version", g.Version, "why", g.Refusal)

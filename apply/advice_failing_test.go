@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestTwoFailedChecksRejectANewTemplate(t *testing.T) {
 	now := time.Date(2026, 12, 25, 3, 0, 0, 0, time.UTC)
-	rolling := input.Group{Now: now, Desired: 1, Version: "2", Marks: topology.Marks{RolledFrom: topology.WayBack{At: now, Version: "1"}}}
-	halted := input.Group{Now: now, Desired: 1, Version: "1", Marks: topology.Marks{Halt: topology.Halt{At: now, Version: "2", LastGoodVersion: "1"}}}
+	rolling := input.Group{Now: now, Desired: 1, Version: "2", Marks: groupstatus.Marks{RolledFrom: groupstatus.WayBack{At: now, Version: "1"}}}
+	halted := input.Group{Now: now, Desired: 1, Version: "1", Marks: groupstatus.Marks{}.WithHalt(groupstatus.Halt{At: now, Version: "2", LastGoodVersion: "1"})}
 	for name, c := range map[string]struct {
 		group                   input.Group
 		etcd, balancer, kubelet health.CheckResult

@@ -13,11 +13,12 @@ import (
 	"github.com/quorate/quorate/apply/repair"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // nodeRules returns the invariants for control-plane groups; see workerRules.
 func nodeRules(n input.ControlPlaneGroup, a action.Advice, age time.Duration) []rule {
-	halted, trial := n.Marks.Halt.IsSet(), n.Marks.RolledFrom.IsSet() && n.Version == "7"
+	halted, trial := n.Marks.IsHalted, n.Marks.RolledFrom.IsSet() && n.Version == "7"
 	recovered, current := len(n.Problems) == 0, n.Instances[0].Version == n.Version
 	confirmed := len(n.HealthChecks) == 2 && n.HealthChecks[1].Result == health.CheckFailed
 	repairs := a.Verb == action.VerbTerminate && !halted
@@ -69,11 +70,11 @@ func TestTerminationsAreCountedByInstance(t *testing.T) {
 		{"i-2", 2},
 		{"i-3", 3},
 	} {
-		g := input.Group{Now: now, Marks: topology.ParseMarks(tags)}
+		g := input.Group{Now: now, Marks: groupstatus.ParseMarks(tags)}
 		for _, mark := range repair.RecordTermination(g, step.instance).Actions {
 			tags[topology.TagTerminated] = mark.(action.Mark).Value.String()
 		}
-		if got := topology.ParseMarks(tags).Terminated; got.Count != step.count || got.Instance != step.instance {
+		if got := groupstatus.ParseMarks(tags).Terminated; got.Count != step.count || got.Instance != step.instance {
 			t.Errorf("after step %+v the tag is %q, want the step's instance and count", step, got)
 		}
 	}

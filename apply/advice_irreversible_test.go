@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestAnIrreversibleRolloutIsRolledBackOnlyIfNothingWasLaunched(t *testing.T) {
@@ -22,8 +22,8 @@ func TestAnIrreversibleRolloutIsRolledBackOnlyIfNothingWasLaunched(t *testing.T)
 		"an instance was launched, and then none": {launch: actual.Launch{Failure: noCapacityMessage, Succeeded: began.Add(time.Minute)}},
 		"every launch failed":                     {launch: actual.Launch{Failure: noCapacityMessage, Succeeded: began.Add(-time.Minute)}, good: "6"},
 	} {
-		from := topology.WayBack{At: began, Version: "6", Irreversible: true}
-		g := input.Group{Now: now, Version: "7", Marks: topology.Marks{RolledFrom: from}, Launch: c.launch}
+		from := groupstatus.WayBack{At: began, Version: "6", Irreversible: true}
+		g := input.Group{Now: now, Version: "7", Marks: groupstatus.Marks{RolledFrom: from}, Launch: c.launch}
 		if halt := (rollout.Record{}).HaltMark(input.Cluster{}, g, c.instance, ""); halt.LastGoodVersion != c.good || halt.Irreversible != (c.good == "") {
 			t.Errorf("%s: HaltMark() = %q, want a last good version only if every launch failed", name, halt)
 		}

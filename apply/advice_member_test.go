@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
@@ -18,10 +19,10 @@ func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
 	long, short := now.Add(-2*topology.DefaultReadyWithin), now.Add(-time.Minute)
 	events, main := health.UnhealthyMember{Etcd: "events", Name: "b"}, health.UnhealthyMember{Etcd: "main", Name: "b"}
 	corrupt := health.UnhealthyMember{Etcd: "main", Name: "b", Corrupt: true}
-	unhealthy := func(at time.Time) topology.Marks {
-		return topology.Marks{Unhealthy: topology.Sighting{At: at, Instance: "i-2"}}
+	unhealthy := func(at time.Time) groupstatus.Marks {
+		return groupstatus.Marks{Unhealthy: groupstatus.Sighting{At: at, Instance: "i-2"}}
 	}
-	afterTermination := topology.Marks{Terminated: topology.Termination{At: long, Instance: "i-1"}}
+	afterTermination := groupstatus.Marks{Terminated: groupstatus.Termination{At: long, Instance: "i-1"}}
 
 	for _, tc := range []struct {
 		name         string
@@ -29,11 +30,11 @@ func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
 		waitsToJoin  bool
 		lacksVolumes bool // the instance does not have its volumes
 		launched     time.Time
-		marks        topology.Marks
+		marks        groupstatus.Marks
 		want         action.Verb
 		who          condition.Actor
 	}{
-		{"corrupt, at once", []health.UnhealthyMember{corrupt}, false, false, short, topology.Marks{}, action.VerbWait, condition.Operator},
+		{"corrupt, at once", []health.UnhealthyMember{corrupt}, false, false, short, groupstatus.Marks{}, action.VerbWait, condition.Operator},
 		{"one of two, in its time", []health.UnhealthyMember{main}, false, false, long, unhealthy(short), action.VerbWait, condition.AWS},
 		{"one of two, after its time", []health.UnhealthyMember{main}, false, false, long, unhealthy(long), action.VerbWait, condition.Operator},
 		{"both, after their time: it may be the instance", []health.UnhealthyMember{events, main}, false, false, long, unhealthy(long), action.VerbTerminate, condition.Service},

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 var (
@@ -49,7 +50,8 @@ func volumeOnOldInstance(state, attachment string) func(*input.ControlPlaneGroup
 func nodeRecovered(m *input.ControlPlaneGroup) { m.Problems = nil }
 
 func rolledFrom6(m *input.ControlPlaneGroup) {
-	m.Marks.RolledFrom = topology.WayBack{At: now.Add(-time.Hour), Version: "6"}
+	m.Marks.RolledFrom = groupstatus.WayBack{At: now.Add(-time.Hour), Version: "6"}
+	m.Marks.IsRolling = !m.Marks.IsHalted
 	m.Marks.TagKeys = []string{topology.TagRolledFrom}
 }
 
@@ -58,15 +60,15 @@ func rolloutPending(m *input.ControlPlaneGroup) { m.RolloutPending = true }
 func noInstance(m *input.ControlPlaneGroup) { m.Instances = nil }
 
 func predecessorTerminated(m *input.ControlPlaneGroup) {
-	m.Marks.Terminated = topology.Termination{Digest: "new", At: now.Add(-time.Hour), Instance: "i-before", Count: 1}
+	m.Marks.Terminated = groupstatus.Termination{Digest: "new", At: now.Add(-time.Hour), Instance: "i-before", Count: 1}
 }
 
 func terminationStarted(m *input.ControlPlaneGroup) {
-	m.Marks.Terminated = topology.Termination{Digest: "new", At: now.Add(-time.Minute), Instance: "i-new", Count: 1}
+	m.Marks.Terminated = groupstatus.Termination{Digest: "new", At: now.Add(-time.Minute), Instance: "i-new", Count: 1}
 }
 
 func haltedAt7(m *input.ControlPlaneGroup) {
-	m.Marks.Halt = topology.Halt{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
+	m.Marks = m.Marks.WithHalt(groupstatus.Halt{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"})
 }
 
 func launches6(m *input.ControlPlaneGroup) { m.Version = "6" }
@@ -95,7 +97,7 @@ func launchFails(ago time.Duration, message string) func(*input.ControlPlaneGrou
 
 func markedUnhealthy(ago time.Duration, instance string) func(*input.ControlPlaneGroup) {
 	return func(m *input.ControlPlaneGroup) {
-		m.Marks.Unhealthy = topology.Sighting{At: now.Add(-ago), Instance: instance}
+		m.Marks.Unhealthy = groupstatus.Sighting{At: now.Add(-ago), Instance: instance}
 	}
 }
 
@@ -119,7 +121,7 @@ func unobservable(m *input.ControlPlaneGroup) {
 
 func markedInconclusive(ago time.Duration) func(*input.ControlPlaneGroup) {
 	return func(m *input.ControlPlaneGroup) {
-		m.Marks.Unhealthy = topology.Sighting{At: now.Add(-ago), Instance: "i-new", Inconclusive: true}
+		m.Marks.Unhealthy = groupstatus.Sighting{At: now.Add(-ago), Instance: "i-new", Inconclusive: true}
 	}
 }
 

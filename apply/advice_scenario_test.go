@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // The other tests check a single decision. These tests run a group through every sequence of observations, with its tags as the
@@ -55,7 +56,7 @@ func (s scenario) observe(letter byte) (scenario, input.ControlPlaneGroup, actio
 	s.now, s.history, s.instanceHistory = s.now.Add(tick), s.history+string(letter), s.instanceHistory+string(letter)
 	n := failingNode(0, observations[letter])
 	n.Now, n.Version, n.Instances, n.Volumes = s.now, s.pinned, []actual.Instance{s.instance}, nil
-	n.Marks = topology.ParseMarks(s.tags)
+	n.Marks = groupstatus.ParseMarks(s.tags)
 	if letter == 'w' {
 		s.terminations = 0
 	}
@@ -67,7 +68,7 @@ func (s scenario) applyAdvice(n input.ControlPlaneGroup, a action.Advice) scenar
 	s.tags = maps.Clone(s.tags)
 	switch a.Verb {
 	case action.VerbRecordUnhealthy:
-		s.tags[topology.TagUnhealthy] = topology.Sighting{At: s.now, Instance: a.Instance, Inconclusive: a.Inconclusive}.String()
+		s.tags[topology.TagUnhealthy] = groupstatus.Sighting{At: s.now, Instance: a.Instance, Inconclusive: a.Inconclusive}.String()
 	case action.VerbClearMarks:
 		for _, key := range n.Marks.TagKeys {
 			delete(s.tags, key)
@@ -129,11 +130,11 @@ func TestInstanceIsTerminatedOnlyIfBrokenForTheWholeGracePeriod(t *testing.T) {
 
 func TestRolloutHaltsOnceAndRollsBackOnce(t *testing.T) {
 	started := newScenario("7", 0)
-	started.tags[topology.TagRolledFrom] = topology.WayBack{At: now, Version: "6"}.String()
+	started.tags[topology.TagRolledFrom] = groupstatus.WayBack{At: now, Version: "6"}.String()
 	advised := checkAllSequences(t, started, 5, func(s scenario, n input.ControlPlaneGroup, a action.Advice) []rule {
 		last := s.instanceHistory[len(s.instanceHistory)-1]
 		failing, unverified := last == 'x' || last == 'p', s.halts == 0 && !strings.Contains(s.history, "w")
-		halt := topology.Halt{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
+		halt := groupstatus.Halt{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
 		return []rule{
 			{"a template that never worked halts as soon as its time is over and two witnesses agree", (a.Verb == action.VerbHalt) != (unverified && failing && len(s.history) > 1)},
 			{"no instance is ended while its template is on trial", a.Verb == action.VerbTerminate && unverified},

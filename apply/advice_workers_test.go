@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // workerGroup returns a worker group on template version 7, with a healthy control plane. Its instances are i-0, i-1 and so on.
@@ -66,16 +67,18 @@ func rolledBack(w *input.WorkerGroup) { w.Version = "6" }
 func oneShort(w *input.WorkerGroup) { w.Desired++; w.Needed++ }
 
 func unverifiedTemplate(w *input.WorkerGroup) {
-	w.Marks.RolledFrom, w.Marks.TagKeys = topology.WayBack{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
+	w.Marks.IsRolling = !w.Marks.IsHalted
+	w.Marks.RolledFrom, w.Marks.TagKeys = groupstatus.WayBack{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
 }
 
 func rolloutHalted(w *input.WorkerGroup) {
-	w.Marks.Halt, w.Marks.TagKeys = topology.Halt{At: now, Version: "7", LastGoodVersion: "6"}, append(w.Marks.TagKeys, topology.TagHalted)
+	w.Marks = w.Marks.WithHalt(groupstatus.Halt{At: now, Version: "7", LastGoodVersion: "6"})
+	w.Marks.TagKeys = append(w.Marks.TagKeys, topology.TagHalted)
 }
 
 func terminated(count int, last string) func(*input.WorkerGroup) {
 	return func(w *input.WorkerGroup) {
-		w.Marks.Terminated, w.Marks.TagKeys = topology.Termination{At: now, Count: count, Instance: last}, append(w.Marks.TagKeys, topology.TagTerminated)
+		w.Marks.Terminated, w.Marks.TagKeys = groupstatus.Termination{At: now, Count: count, Instance: last}, append(w.Marks.TagKeys, topology.TagTerminated)
 	}
 }
 
@@ -192,7 +195,7 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 			isBooting = isBooting || m.Launched.Equal(booting.Launched)
 		}
 	}
-	halted, trial := w.Marks.Halt.IsSet(), w.Marks.RolledFrom.IsSet() && w.Version == "7"
+	halted, trial := w.Marks.IsHalted, w.Marks.RolledFrom.IsSet() && w.Version == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == action.VerbTerminate && target.Joined},
 		{"no instance is terminated on one word", a.Verb == action.VerbTerminate && len(target.HealthChecks) < 2},

@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/etcd"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
@@ -21,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Etcd probes etcd members and transfers leadership. [etcdclient.Prober] implements it. An implementation that is also a

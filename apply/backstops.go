@@ -6,13 +6,13 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/backstop"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A backstopLedger lets steps that run in parallel use the record of the backstops, and the statuses of the groups.
@@ -184,7 +184,7 @@ func (e *executor) isAtLimit(report Report) bool {
 
 	// A group that has been rolled is no longer in the plan, but its last node may still fail.
 	for group := range e.in.Facts.Marks {
-		if e.in.IsRolling(group) && !e.in.IsSetAside(group) {
+		if e.in.HasUnfinishedRollout(group) && !e.in.IsSetAside(group) {
 			return false
 		}
 	}

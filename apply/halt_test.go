@@ -8,20 +8,20 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // runUntilHalted rolls out a broken template until the group in zone a has the halt tag.
 func (s *scenario) runUntilHalted() {
 	s.t.Helper()
 	s.goodVersions["2"] = false
-	s.runUntil(func() bool { return s.marks("a").Halt.IsSet() })
+	s.runUntil(func() bool { return s.marks("a").IsHalted })
 }
 
 func (s *scenario) wantVersions(a, b, c string) {
@@ -50,7 +50,7 @@ func TestHaltIsRecordedAtTheDeadlineAndBeforeTheRollback(t *testing.T) {
 		s.rollingUpdate.ReadyWithin = setting
 		s.runUntilHalted()
 		a := s.zones["a"]
-		want := topology.Halt{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", LastGoodVersion: "1", Image: "ami-2"}
+		want := groupstatus.Halt{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", LastGoodVersion: "1", Image: "ami-2"}
 		if got := s.marks("a").Halt; got.String() != want.String() || a.pinned != "2" {
 			t.Errorf("halt tag = %q with version %s pinned, want %q with version 2", got, a.pinned, want)
 		}
@@ -122,13 +122,13 @@ func TestADeadNodeIsRepairedWhicheverGroupHaltedTheRoll(t *testing.T) {
 	for _, halted := range []string{"a", "c", "workers"} {
 		t.Run(halted, func(t *testing.T) {
 			s := newScenario(t, "2")
-			tags := topology.Tags{topology.TagHalted: topology.Halt{Digest: s.digest, At: noon, Version: "2", LastGoodVersion: "1"}.String()}
+			tags := topology.Tags{topology.TagHalted: groupstatus.Halt{Digest: s.digest, At: noon, Version: "2", LastGoodVersion: "1"}.String()}
 			if site, found := s.zones[halted]; found {
 				site.marks = tags
 			}
 			s.zones["b"].dead = true
 			for range 30 {
-				s.reconcile("2", s.configureRun, func(r *run) { r.Facts.Marks[groupIn(halted)] = tags })
+				s.reconcile("2", s.configureRun, func(r *run) { r.Facts.Marks[groupIn(halted)] = groupstatus.ParseMarks(tags) })
 			}
 			s.wantTerminated("i-2b")
 			s.wantVersions("1", "1", "1")
@@ -142,7 +142,7 @@ func TestANodeThatFailsValidationStopsTheRolloutAtItsZone(t *testing.T) {
 	var record rollout.Record
 	s.adjust = func(r *run) {
 		r.record = &record
-		if s.marks("a").Halt.IsSet() {
+		if s.marks("a").IsHalted {
 			r.Plan.Changes = nil // in a real plan, the other zones wait behind the halted group's own step
 		}
 	}
@@ -169,7 +169,7 @@ func TestListHalts(t *testing.T) {
 	removal := condition.Of(condition.RemovalHalted, "why", "web is pending", "confirm", "ID").WithSince(noon)
 	stuck := condition.Of(condition.EtcdLeaderStuck).WithSince(noon)
 	starting := condition.Of(condition.HealthPending, "why", "web starts")
-	haltTag := topology.Tags{topology.TagHalted: topology.Halt{At: noon}.String()}
+	haltTag := topology.Tags{topology.TagHalted: groupstatus.Halt{At: noon}.String()}
 	rollback := action.Advice{Verb: action.VerbRollBackGroup, Reason: condition.Of(condition.GroupStepsBack)}.For(groupIn("a"))
 
 	waitFor := func(letter string, why condition.Condition) Outcome {
@@ -231,7 +231,7 @@ func TestListHalts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := input.Cluster{Statuses: groupstatus.ByGroup{groupIn("a"): tc.status}}
-			in.Facts.Marks = map[topology.Ref]topology.Tags{groupIn("a"): tc.tags}
+			in.Facts.Marks = map[topology.Ref]groupstatus.Marks{groupIn("a"): groupstatus.ParseMarks(tc.tags)}
 
 			tc.report.Halts = ListHalts(in, rollout.Untracked(condition.Condition{}), tc.report)
 

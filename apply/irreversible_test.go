@@ -43,7 +43,7 @@ func TestOnlyAnIrreversibleStepThatHasNotBegunWaitsForConfirmation(t *testing.T)
 
 func (s *scenario) wantHaltWithoutRollback(letter string) {
 	s.t.Helper()
-	s.runUntil(func() bool { return s.marks(letter).Halt.IsSet() })
+	s.runUntil(func() bool { return s.marks(letter).IsHalted })
 	broken := s.zones[letter].id
 	reason := condition.WaitReason(s.runMinutes(30))
 	if site := s.zones[letter]; site.id != broken || site.pinned != "2" || !strings.Contains(reason.WithRemedy(), "fix forward") {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 const mib = 1 << 20
@@ -145,7 +146,7 @@ func TestMaintenance(t *testing.T) {
 			w.afterDefrag = func(string) error { return errors.New("no space left on device") }
 		}}, "b", condition.EtcdMaintenanceFailed},
 		"during a rollout": {60, 10, 0, on, []change{func(_ *quotaWorld, r *run) {
-			r.Facts.Marks[groupIn("nodes")] = topology.Tags{topology.TagRolledFrom: topology.WayBack{At: noon, Version: "1"}.String()}
+			r.Facts.Marks[groupIn("nodes")] = groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: groupstatus.WayBack{At: noon, Version: "1"}.String()})
 		}}, "", condition.EtcdDefragWaits},
 
 		"NOSPACE, whatever the policy and the pause":  {100, 10, 90, frozen, []change{alarm, paused}, "compact b c a disarm", condition.EtcdDisarmed},

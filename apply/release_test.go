@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestAHalfDrainedNodeReturnsToServiceWhicheverCallFails(t *testing.T) {
@@ -16,7 +17,7 @@ func TestAHalfDrainedNodeReturnsToServiceWhicheverCallFails(t *testing.T) {
 		"the commit is reverted": func(s *scenario) { s.version = "1" },
 		"another node dies":      func(s *scenario) { s.zones["b"].dead = true },
 		"another group halts": func(s *scenario) {
-			s.zones["c"].marks[topology.TagHalted] = topology.Halt{At: s.now, Digest: s.digest}.String()
+			s.zones["c"].marks[topology.TagHalted] = groupstatus.Halt{At: s.now, Digest: s.digest}.String()
 		},
 		"a node that is up to date dies": func(s *scenario) { s.zones["b"].version, s.zones["b"].dead = "2", true },
 	} {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // prepareGroups must run before any other work on groups. It removes the tags of failed (halted) rollouts that a commit or a
@@ -133,7 +134,7 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 	err := group.Err
 	switch advice.Verb {
 	case action.VerbRecordUnhealthy:
-		mark := topology.Sighting{At: group.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
+		mark := groupstatus.Sighting{At: group.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
 		err = e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagUnhealthy, Value: mark}, &out)
 	case action.VerbClearMarks:
 		err = e.do(ctx, action.Unmark{Group: group.Ref.Name, Keys: repair.ListObsoleteMarks(group)}, &out)

@@ -74,7 +74,7 @@ type repairResult struct {
 }
 
 func (r *repairResult) add(g input.Group, done Repair) {
-	if done.Verb == action.VerbHalt || g.Marks.Halt.IsSet() {
+	if done.Verb == action.VerbHalt || g.Marks.IsHalted {
 		r.blocked = condition.First(r.blocked, done.Reason)
 	}
 

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A scenario is a world whose manifests a test can change, and which can inject more faults than dead instances.
@@ -39,7 +40,7 @@ type scenario struct {
 	// failedTransfers are the numbers of the attempts to transfer leadership that failed.
 	failedTransfers []int
 	// endedHalts is [input.Target.EndedHalts].
-	endedHalts map[topology.Ref]topology.Halt
+	endedHalts map[topology.Ref]groupstatus.Halt
 	// adjust, if set, modifies each Run.
 	adjust func(*run)
 
@@ -146,13 +147,13 @@ func (s *scenario) repairs(r *run) []Repair {
 	return repairs
 }
 
-func (s *scenario) marks(letter string) topology.Marks {
-	return input.Cluster{Digest: s.digest, Target: input.Target{EndedHalts: s.endedHalts}}.ReadMarks(groupIn(letter), s.zones[letter].marks)
+func (s *scenario) marks(letter string) groupstatus.Marks {
+	return input.Cluster{Digest: s.digest, Target: input.Target{EndedHalts: s.endedHalts}}.ReadMarks(groupIn(letter), groupstatus.ParseMarks(s.zones[letter].marks))
 }
 
 // endHalt does what the planner does for a fix or a confirmed retry.
 func (s *scenario) endHalt() {
-	s.endedHalts = map[topology.Ref]topology.Halt{groupIn("a"): s.marks("a").Halt}
+	s.endedHalts = map[topology.Ref]groupstatus.Halt{groupIn("a"): s.marks("a").Halt}
 }
 
 // blockMidDrain rolls until zone a is out of service, and a PodDisruptionBudget blocks its drain.

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // verifyTemplates has Auto Scaling check the launch template version of each rolling group, and keeps the answers for
@@ -83,7 +84,7 @@ func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, ve
 }
 
 // readWayBack returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
-func (e *executor) readWayBack(ctx context.Context, group topology.Ref, from topology.WayBack) (action.VerifyTemplate, error) {
+func (e *executor) readWayBack(ctx context.Context, group topology.Ref, from groupstatus.WayBack) (action.VerifyTemplate, error) {
 	if from.Launch == "" {
 		return action.VerifyTemplate{Group: group.Name}, nil
 	}
@@ -108,7 +109,7 @@ func (e *executor) withAnswer(group input.Group) input.Group {
 // the group still has its old instance types.
 func (e *executor) mayRefusalEnd(group topology.Ref, refusal error) bool {
 	templateAge := e.in.At.Sub(e.in.Statuses[group].Trial.WrittenAt)
-	if e.in.MarksOf(group).Halt.IsSet() || templateAge >= creation.MaxLag {
+	if e.in.MarksOf(group).IsHalted || templateAge >= creation.MaxLag {
 		return false
 	}
 	return resource.IsPropagating(refusal) || e.in.Plan.Change(group).Has("mixed")
@@ -128,7 +129,7 @@ func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out 
 		return err
 	}
 
-	if !halt.IsSet() {
+	if !group.Marks.IsHalted {
 		return nil
 	}
 	halt.Count++
@@ -203,7 +204,7 @@ func (e *executor) abandonRollback(ctx context.Context, group input.Group, out *
 // markNoWayBack returns the action which records that the group cannot be rolled back.
 func markNoWayBack(group input.Group) action.Mark {
 	halt := group.Marks.Halt
-	if !halt.IsSet() {
+	if !group.Marks.IsHalted {
 		from := group.Marks.RolledFrom
 		from.Irreversible = true
 		return action.Mark{Group: group.Ref.Name, Key: topology.TagRolledFrom, Value: from}

@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A world is an in-memory cluster with three control-plane nodes. It fakes AWS and etcd, and records the safety
@@ -174,10 +175,10 @@ func (w *world) newRun(version string, change ...func(*run)) *run {
 	r := &run{reader: w, calls: w, write: w.write}
 	r.cfg = Config{Cluster: "c.example.com", Etcd: w, Kubernetes: w.client, Now: func() time.Time { return w.now }, CheckPause: NeverPaused}
 	r.Cluster = input.Cluster{Mode: input.ModeApply, Target: input.Target{Want: w.want}, Digest: "d"}
-	r.State = actual.State{Topology: w.want, Facts: actual.Facts{Marks: map[topology.Ref]topology.Tags{}}}
+	r.State = actual.State{Topology: w.want, Facts: actual.Facts{Marks: map[topology.Ref]groupstatus.Marks{}}}
 	for _, l := range zoneLetters {
 		s := w.zones[l]
-		r.Facts.Marks[groupIn(l)] = maps.Clone(s.marks)
+		r.Facts.Marks[groupIn(l)] = groupstatus.ParseMarks(s.marks)
 		r.Instances = append(r.Instances, topology.Instance{ID: s.id, Group: groupIn(l), Role: topology.ControlPlane, State: "running", Launched: s.launched})
 		if s.version != version {
 			old := diff.OldInstance{Instance: topology.Instance{ID: s.id, Group: groupIn(l), Zone: "1" + l}}
@@ -310,7 +311,7 @@ func (w *world) TransferLeadership(_ context.Context, _ etcdstatus.Cluster, memb
 
 func (w *world) Group(_ context.Context, name string) (actual.Group, error) {
 	s := w.zones[letterOf(name)]
-	return actual.Group{Instances: []actual.GroupInstance{{ID: s.id, Lifecycle: "InService", Health: "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Version: s.pinned, Desired: 1}, nil
+	return actual.Group{Instances: []actual.GroupInstance{{ID: s.id, Lifecycle: "InService", Health: "Healthy"}}, Marks: groupstatus.ParseMarks(s.marks), UsesLaunchTemplate: true, Version: s.pinned, Desired: 1}, nil
 }
 
 func (w *world) ImageOf(context.Context, string, string) (string, error) { return "", nil }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // maxInlinePolicyBytes is IAM's quota for all inline policies of a role, without white space (IAM User Guide, "IAM and STS
@@ -16,10 +17,10 @@ const maxInlinePolicyBytes = 10240
 
 // RetainPermissions returns want with one more inline policy on each instance role from which kops removes permissions. The policy
 // keeps them while any group can launch an old template: nodeup 1.35 does not boot without kms:GenerateRandom, which kops 1.36
-// removes. marks are the tags that record rollouts, by group.
+// removes. marks record the rollouts, by group.
 //
 // What the manifests themselves revoke is not retained. It is in other policies, except for iam.allowContainerRegistry.
-func RetainPermissions(want, have topology.Topology, marks map[topology.Ref]topology.Tags) topology.Topology {
+func RetainPermissions(want, have topology.Topology, marks map[topology.Ref]groupstatus.Marks) topology.Topology {
 	if !canLaunchOldTemplate(want, have, marks) {
 		return want
 	}
@@ -66,14 +67,14 @@ func isInstanceRole(role topology.IAMRole) bool {
 }
 
 // canLaunchOldTemplate reports whether a group waits for its new template, or may still roll back.
-func canLaunchOldTemplate(want, have topology.Topology, marks map[topology.Ref]topology.Tags) bool {
+func canLaunchOldTemplate(want, have topology.Topology, marks map[topology.Ref]groupstatus.Marks) bool {
 	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](want), func(group topology.AutoScalingGroup) bool {
 		current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
 		if !exists {
 			return false
 		}
 
-		mayRollBack := topology.ParseMarks(marks[group.Ref()]).RolledFrom.IsSet()
+		mayRollBack := marks[group.Ref()].RolledFrom.IsSet()
 		return current.Template != group.Template || mayRollBack
 	})
 }
@@ -152,12 +153,12 @@ func listLostPermissions(want, have topology.IAMRole) []string {
 
 // arePreparationsDone reports whether a group has begun to roll for these manifests. The roles are written
 // before that, so any later difference in a role is drift.
-func arePreparationsDone(want, have topology.Topology, marks map[topology.Ref]topology.Tags) bool {
+func arePreparationsDone(want, have topology.Topology, marks map[topology.Ref]groupstatus.Marks) bool {
 	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](want), func(group topology.AutoScalingGroup) bool {
 		current, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-		own := topology.ParseMarks(marks[group.Ref()])
-		isRolling := own.RolledFrom.IsSet() && current.Template == group.Template
-		hasHalted := own.Halt.IsSet() && own.Halt.Digest == group.Template
-		return isRolling || hasHalted
+		own := marks[group.Ref()]
+		hasBegun := own.RolledFrom.IsSet() && current.Template == group.Template
+		hasHalted := own.IsHalted && own.Halt.Digest == group.Template
+		return hasBegun || hasHalted
 	})
 }

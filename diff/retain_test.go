@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func allowing(actions ...string) string {
@@ -42,9 +43,9 @@ func TestRetainPermissions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			workers := group(topology.Worker, c.pinned)
-			marks := map[topology.Ref]topology.Tags{}
+			marks := map[topology.Ref]groupstatus.Marks{}
 			if c.mayRollBack {
-				marks[workers.Ref()] = topology.Tags{topology.TagRolledFrom: "at=2026-11-21T12:00:00Z version=1"}
+				marks[workers.Ref()] = groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: "at=2026-11-21T12:00:00Z version=1"})
 			}
 			have := newTopology(t, c.have, c.latest, workers)
 			want := RetainPermissions(newTopology(t, role(after), next, group(topology.Worker, next)), have, marks)

@@ -38,16 +38,16 @@ func (r Relabel) IsPending() bool { return len(r.Pending) > 0 }
 // String returns the tag value, such as "version=1 pending=2 began=2027-01-02T03:04:05Z".
 func (r Relabel) String() string {
 	pending := strings.Join(r.Pending, ",")
-	return formatFields(r.fields(&pending))
+	return FormatFields(r.fields(&pending))
 }
 
-func (r *Relabel) fields(pending *string) []tagField {
-	return []tagField{
-		{key: "version", value: &r.Version},
-		{key: "pending", value: pending},
-		{key: "began", value: &r.Began},
-		{key: "tagged", value: &r.Tagged},
-		{key: "labeled", value: &r.Labeled},
+func (r *Relabel) fields(pending *string) []TagField {
+	return []TagField{
+		{Key: "version", Value: &r.Version},
+		{Key: "pending", Value: pending},
+		{Key: "began", Value: &r.Began},
+		{Key: "tagged", Value: &r.Tagged},
+		{Key: "labeled", Value: &r.Labeled},
 	}
 }
 
@@ -55,7 +55,7 @@ func (r *Relabel) fields(pending *string) []tagField {
 func ParseRelabel(value string) Relabel {
 	var relabel Relabel
 	var pending string
-	parseFields(value, relabel.fields(&pending))
+	ParseFields(value, relabel.fields(&pending))
 	if pending != "" {
 		relabel.Pending = strings.Split(pending, ",")
 	}

@@ -8,40 +8,40 @@ import (
 	"time"
 )
 
-// A tagField is one KEY=VALUE pair in the value of a tag. value points to a string, a bool, an int, a time or a duration.
-type tagField struct {
-	key   string
-	value any
+// A TagField is one KEY=VALUE pair in the value of a tag. Value points to a string, a bool, an int, a time or a duration.
+type TagField struct {
+	Key   string
+	Value any
 }
 
-// formatFields returns the fields that are not zero, separated by spaces. AWS allows a tag at most 256 characters.
-func formatFields(fields []tagField) string {
+// FormatFields returns the fields that are not zero, separated by spaces. AWS allows a tag at most 256 characters.
+func FormatFields(fields []TagField) string {
 	var words []string
 	for _, field := range fields {
-		value := reflect.ValueOf(field.value).Elem()
+		value := reflect.ValueOf(field.Value).Elem()
 		if value.IsZero() {
 			continue
 		}
 
 		text := fmt.Sprint(value)
-		if at, isTime := field.value.(*time.Time); isTime {
+		if at, isTime := field.Value.(*time.Time); isTime {
 			text = at.UTC().Format(time.RFC3339)
 		}
-		words = append(words, field.key+"="+text)
+		words = append(words, field.Key+"="+text)
 	}
 	return strings.Join(words, " ")
 }
 
-// parseFields reads what [formatFields] wrote. A tag can be edited, so it ignores unknown keys, and leaves a malformed value zero.
-func parseFields(tag string, fields []tagField) {
+// ParseFields reads what [FormatFields] wrote. A tag can be edited, so it ignores unknown keys, and leaves a malformed value zero.
+func ParseFields(tag string, fields []TagField) {
 	if tag == "" {
 		return
 	}
 
 	texts := parsePairs(tag)
 	for _, field := range fields {
-		text := texts[field.key]
-		switch value := field.value.(type) {
+		text := texts[field.Key]
+		switch value := field.Value.(type) {
 		case *string:
 			*value = text
 		case *bool:

@@ -130,7 +130,7 @@ func minSize(group asgtypes.AutoScalingGroup) int {
 // SurgeOf returns what a group has left of its surge. Size and Max are its sizes without that, also if it has none. Quorate raises the
 // maximum size for a surge, which does not count as drift.
 func SurgeOf(group asgtypes.AutoScalingGroup) topology.Surge {
-	recorded := topology.ParseSurge(GroupOf(group).Marks)
+	recorded := topology.ParseSurge(GroupOf(group).Marks.Other)
 	desired := int(aws.ToInt32(group.DesiredCapacity))
 	remaining := recorded.Remaining(minSize(group), desired)
 

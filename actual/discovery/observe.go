@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Scope selects the cluster to observe, and what to read about it.
@@ -125,7 +126,12 @@ func (o *discovery) buildState() (actual.State, error) {
 	}
 
 	facts := o.collectFacts()
-	facts.NewerTag = o.findNewerTag(facts.Marks)
+	marks := o.collectMarks()
+	for ref, tags := range marks {
+		facts.Marks[ref] = groupstatus.ParseMarks(tags)
+	}
+
+	facts.NewerTag = o.findNewerTag(marks)
 	if facts.NewerTag.IsSet() && !o.scope.HealthOnly {
 		return actual.State{}, condition.Fail(facts.NewerTag)
 	}
@@ -150,7 +156,7 @@ func (o *discovery) collectFacts() actual.Facts {
 		ServiceTargetGroups:  o.collectServiceTargetGroups(),
 		DefaultRoutes:        o.collectDefaultRoutes(),
 		API:                  o.apiEndpoint(),
-		Marks:                o.collectMarks(),
+		Marks:                map[topology.Ref]groupstatus.Marks{},
 		Desired:              o.desiredCapacities(),
 		LaunchedVersions:     o.collectLaunchedVersions(),
 		ScheduledActions:     o.collectScheduledActions(),

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // AWSReader is the [actual.Reader] of one cluster.
@@ -93,7 +94,6 @@ func (r AWSReader) readGroups(ctx context.Context, names ...string) (map[string]
 func GroupOf(found asgtypes.AutoScalingGroup) actual.Group {
 	spec := awsapi.LaunchTemplateOf(found)
 	group := actual.Group{
-		Marks:              topology.Tags{},
 		UsesLaunchTemplate: spec != nil,
 		Desired:            int(aws.ToInt32(found.DesiredCapacity)),
 		Deleting:           aws.ToString(found.Status) != "",
@@ -105,11 +105,13 @@ func GroupOf(found asgtypes.AutoScalingGroup) actual.Group {
 		group.Version = aws.ToString(spec.Version)
 	}
 
+	marks := topology.Tags{}
 	for _, tag := range found.Tags {
 		if topology.IsMarkTag(aws.ToString(tag.Key)) {
-			group.Marks[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
+			marks[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
 		}
 	}
+	group.Marks = groupstatus.ParseMarks(marks)
 
 	for _, instance := range found.Instances {
 		group.Instances = append(group.Instances, actual.GroupInstance{

@@ -148,7 +148,7 @@ func (o *discovery) versionsNeeded(template ec2types.LaunchTemplate) []string {
 
 // markedVersions returns the versions that a group's rollout began from or has halted at. A rollback compares their content.
 func (o *discovery) markedVersions(group asgtypes.AutoScalingGroup) (versions []templateVersion) {
-	marks := topology.ParseMarks(GroupOf(group).Marks)
+	marks := GroupOf(group).Marks
 
 	for _, number := range []string{marks.RolledFrom.Version, marks.Halt.Version, marks.Halt.LastGoodVersion} {
 		if topology.IsNewerTemplateVersion(number, "0") { // a tag can be edited, and EC2 rejects anything but a number

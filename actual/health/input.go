@@ -180,9 +180,7 @@ func (cp ControlPlane) isNew(node Node) bool {
 // recorded in Auto Scaling group tags, whichever process started them. A held group replaces no node, so its mark excuses none.
 func withRolloutMarks(intent Intent, state actual.State, rolling map[topology.Ref]topology.RollingUpdate) Intent {
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
-		marks := topology.ParseMarks(state.Facts.Marks[group.Ref()])
-		isRolling := marks.RolledFrom.IsSet() && !marks.Halt.IsSet()
-		if !isRolling || rolling[group.Ref()].Held {
+		if !state.Facts.Marks[group.Ref()].IsRolling || rolling[group.Ref()].Held {
 			continue
 		}
 

@@ -55,7 +55,7 @@ type Advice struct {
 	// Broken is set for a control-plane instance that is due to be terminated, even if that has to wait.
 	Broken bool
 
-	// KeepsNodes is [topology.Halt.KeepsNodes].
+	// KeepsNodes is [groupstatus.Halt.KeepsNodes].
 	KeepsNodes bool
 
 	// Rule names the rule that halts a rollout, for the log.

@@ -11,11 +11,11 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 var (
@@ -122,7 +122,7 @@ func (c *cluster) observe() (in input.Cluster) {
 	in.Plan.Changes = append(c.planGroup(want), c.others...)
 	in.Bindings = withVersion(c.latest)
 	in.Instances = slices.Clone(c.instances)
-	in.Facts.Marks = map[topology.Ref]topology.Tags{nodes: c.marks}
+	in.Facts.Marks = map[topology.Ref]groupstatus.Marks{nodes: groupstatus.ParseMarks(c.marks)}
 	in.Facts.Desired = map[topology.Ref]int{nodes: c.desired}
 	in.Groups = map[topology.Ref]actual.GroupDetails{nodes: {Group: actual.Group{Version: c.group.Template}, Launch: c.launch}}
 	in.Kubernetes.Nodes = actual.Nodes{HasAccess: true, ByInstance: maps.Clone(c.nodes), Err: c.apiErr}
@@ -219,7 +219,7 @@ func roll(c *cluster) {
 	c.record.Conclude(c.in, Result{Rolled: []topology.Ref{nodes}})
 
 	c.group.Template = c.wanted
-	c.marks = topology.Tags{topology.TagRolledFrom: topology.WayBack{At: c.now, Version: "old"}.String()}
+	c.marks = topology.Tags{topology.TagRolledFrom: groupstatus.WayBack{At: c.now, Version: "old"}.String()}
 }
 
 func rollBack(c *cluster) { c.group.Template = "old" }

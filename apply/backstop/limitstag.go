@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // SyncLimitTags returns the writes that bring [topology.TagLimits] of each group up to date with the record. It returns none in a
@@ -22,7 +23,7 @@ func (r Record) SyncLimitTags(in input.Cluster) (writes []action.Action) {
 		}
 
 		want := r.markLimits(in, ref)
-		have, isTagged := in.Facts.Marks[ref][topology.TagLimits]
+		have, isTagged := in.Facts.Marks[ref].Other[topology.TagLimits]
 		switch {
 		case want.IsSet() && want.String() != have:
 			writes = append(writes, action.Mark{Group: group.Name, Key: topology.TagLimits, Value: want})
@@ -34,14 +35,14 @@ func (r Record) SyncLimitTags(in input.Cluster) (writes []action.Action) {
 }
 
 // markLimits returns the value of a group's tag. It is zero for a group at rest, because kops would show the tag as a change.
-func (r Record) markLimits(in input.Cluster, group topology.Ref) topology.Round {
+func (r Record) markLimits(in input.Cluster, group topology.Ref) groupstatus.Round {
 	if !in.Statuses[group].LostAt.IsZero() {
 		return in.MarksOf(group).Round // it is all that is left of the attempt
 	}
 
 	replacement := r.Replacements[group]
 	if !replacement.Ended.IsZero() && !in.Limits.Stopped[group].IsSet() {
-		return topology.Round{}
+		return groupstatus.Round{}
 	}
-	return topology.Round{At: replacement.Began}
+	return groupstatus.Round{At: replacement.Began}
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // maxExtensions is how often waits with a known end may move the deadline without progress in between. A bake time that begins

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // maxRounds is how often a group's nodes are replaced for the same reason without a day at rest. A user may well mark a new node with
@@ -53,7 +53,8 @@ func identifyChange(in input.Cluster, ref topology.Ref) string {
 func (r *Record) observeReplacements(in Input) {
 	for group, replacement := range r.Replacements {
 		// A group that was rolled back, and is not halted, is about to get a fix or another try.
-		startsAgain := in.EndedHalts[group].IsSet() || (in.IsRolledBack(group) && !in.HaltOf(group).IsSet())
+		_, hasHaltEnded := in.EndedHalts[group]
+		startsAgain := hasHaltEnded || (in.IsRolledBack(group) && !in.HaltOf(group).IsSet())
 		if !replacement.isCurrent(in.Cluster, group) || startsAgain {
 			delete(r.Replacements, group)
 			continue
@@ -177,7 +178,7 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 	}
 
 	// A rollback launches the old template on purpose. Its halt forbids more than this limit, and they end together.
-	if topology.ParseMarks(in.Facts.Marks[group]).Halt.IsSet() {
+	if in.Facts.Marks[group].IsHalted {
 		return Stop{}, false
 	}
 

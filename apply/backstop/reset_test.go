@@ -8,10 +8,11 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func haltRollout(c *cluster) {
-	c.marks[topology.TagHalted] = topology.Halt{At: c.now}.String()
+	c.marks[topology.TagHalted] = groupstatus.Halt{At: c.now}.String()
 }
 
 // undoTemplate is another client that puts the old template back.

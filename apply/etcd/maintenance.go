@@ -138,7 +138,7 @@ func (in Input) mayDefragment(etcd, member string) condition.Condition {
 	}
 
 	for group := range in.Facts.Marks {
-		if in.IsRolling(group) {
+		if in.HasUnfinishedRollout(group) {
 			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
 		}
 	}

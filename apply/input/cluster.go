@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/creation"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Cluster is the observation, the health, the plan and the mode of one reconcile. No operation changes it.
@@ -91,21 +91,20 @@ func (in Cluster) MinSize(want topology.AutoScalingGroup) int {
 	return want.Min
 }
 
-// ReadMarks parses the marks in a group's tags. It drops a halt that a commit or a confirmed retry has ended. It also drops the
-// record of terminations if the manifests have changed since, because a commit may have fixed their cause.
-func (in Cluster) ReadMarks(group topology.Ref, tags topology.Tags) topology.Marks {
-	marks := topology.ParseMarks(tags)
+// ReadMarks returns a group's marks without a halt that a commit or a confirmed retry has ended. It also drops the record of
+// terminations if the manifests have changed since, because a commit may have fixed their cause.
+func (in Cluster) ReadMarks(group topology.Ref, marks groupstatus.Marks) groupstatus.Marks {
 	if marks.Halt == in.EndedHalts[group] {
-		marks.Halt = topology.Halt{}
+		marks = marks.WithHalt(groupstatus.Halt{})
 	}
 	if marks.Terminated.Digest != in.Digest {
-		marks.Terminated = topology.Termination{}
+		marks.Terminated = groupstatus.Termination{}
 	}
 	return marks
 }
 
 // MarksOf returns the marks that a group had when the plan was made.
-func (in Cluster) MarksOf(group topology.Ref) topology.Marks {
+func (in Cluster) MarksOf(group topology.Ref) groupstatus.Marks {
 	return in.ReadMarks(group, in.Facts.Marks[group])
 }
 

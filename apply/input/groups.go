@@ -6,9 +6,9 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Group holds the facts that control-plane and worker groups have in common.
@@ -24,7 +24,7 @@ type Group struct {
 	Spec        health.InstanceSpec
 	// Digest is the hash of the manifests.
 	Digest string
-	Marks  topology.Marks
+	Marks  groupstatus.Marks
 	// RetryID is the ID with which a user confirms a retry of the group's halted rollout. A rollout halts when it fails.
 	RetryID string
 
@@ -91,12 +91,12 @@ func (g Group) IsTemplateUnproven() bool {
 
 // LaunchesFailedTemplate reports whether the group has halted, and has not been rolled back.
 func (g Group) LaunchesFailedTemplate() bool {
-	return g.Marks.Halt.IsSet() && g.Version == g.Marks.Halt.Version
+	return g.Marks.IsHalted && g.Version == g.Marks.Halt.Version
 }
 
 // FailedValidation reports whether the group halted because of unhealthy nodes, pods or checks, so that its new instances must
 // be replaced.
-func (g Group) FailedValidation() bool { return g.Marks.Halt.IsSet() && g.Health.RollsBack }
+func (g Group) FailedValidation() bool { return g.Marks.IsHalted && g.Health.RollsBack }
 
 // LaunchDeadline returns when failing launches halt the group's rollout. Failures from before it began do not count.
 func (g Group) LaunchDeadline() time.Time {
@@ -177,6 +177,6 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup) Group {
 }
 
 // listVersions returns the launch template versions that the marks name, the good ones first.
-func listVersions(marks topology.Marks) []string {
+func listVersions(marks groupstatus.Marks) []string {
 	return []string{marks.Halt.LastGoodVersion, marks.RolledFrom.Version, marks.Halt.Version}
 }

@@ -4,21 +4,20 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // HaltOf says whether the attempt of a group has halted. It returns the condition with which steps wait for that, or zero.
 func (in Cluster) HaltOf(group topology.Ref) condition.Condition {
 	status := in.Statuses[group]
+	marks := in.ReadMarks(group, status.RestoreHalt(in.Facts.Marks[group]))
 
-	// The tag comes first, because a halt is written there even while the state store is down.
-	halt := in.ReadMarks(group, status.Tags.With(in.Facts.Marks[group])).Halt
 	switch {
-	case halt.IsSet():
-		return condition.Of(condition.RollStillHalted, "group", group, "confirm", RetryHalt(in.Confirmations, group, halt).ID)
+	case marks.IsHalted:
+		return condition.Of(condition.RollStillHalted, "group", group, "confirm", RetryHalt(in.Confirmations, group, marks.Halt).ID)
 	case !status.LostAt.IsZero():
 		retry := RetryLostAttempt(in.Confirmations, status)
 		return condition.Of(condition.RecordLost, "group", group, "confirm", retry.ID).WithSince(status.LostAt)
@@ -41,7 +40,7 @@ func (in Cluster) Halt() condition.Condition {
 }
 
 // RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
-func RetryHalt(scope confirm.Scope, group topology.Ref, halt topology.Halt) confirm.Request {
+func RetryHalt(scope confirm.Scope, group topology.Ref, halt groupstatus.Halt) confirm.Request {
 	return scope.Request(
 		confirm.Retry,
 		"retry the halted rollout of "+group.String(),

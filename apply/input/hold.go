@@ -30,8 +30,8 @@ func (in Cluster) listKeptInRollback(group topology.Ref) (ids []string) {
 	return ids
 }
 
-// IsRolling reports whether a group's rollout has begun, and will end without another commit. A held group keeps the mark of its
-// rollout until it has a new node, which may take weeks.
-func (in Cluster) IsRolling(group topology.Ref) bool {
+// HasUnfinishedRollout reports whether a group is rolling or halted, and not held. A held group keeps the mark of its rollout until
+// it has a new node, which may take weeks.
+func (in Cluster) HasUnfinishedRollout(group topology.Ref) bool {
 	return in.MarksOf(group).RolledFrom.IsSet() && len(in.Plan.Held[group]) == 0
 }

@@ -104,7 +104,7 @@ func (in Cluster) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	settings.Unmanaged = false
 
 	// A rollout keeps the time limit that it began with.
-	rolledFrom := topology.ParseMarks(in.Facts.Marks[group]).RolledFrom
+	rolledFrom := in.Facts.Marks[group].RolledFrom
 	settings.ReadyWithin = cmp.Or(rolledFrom.Limit, settings.RecoveryLimit())
 	return settings
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Admit returns what an action on a group must wait for, or the zero condition.
@@ -53,7 +54,7 @@ func (in Cluster) listHalts(change diff.Change) (halts admission.Obstacles) {
 
 // ClassifyRoll returns the first action that the rollout of a group needs now. For workers whose template is written, that is to finish
 // the drains in progress.
-func (in Cluster) ClassifyRoll(group topology.AutoScalingGroup, from topology.WayBack) admission.Action {
+func (in Cluster) ClassifyRoll(group topology.AutoScalingGroup, from groupstatus.WayBack) admission.Action {
 	ref := group.Ref()
 	isControlPlane := group.Role == topology.ControlPlane
 	if in.Plan.Change(ref).ChangesTemplateVersion() && (isControlPlane || !from.IsSet()) {
@@ -71,7 +72,7 @@ func (in Cluster) ClassifyRoll(group topology.AutoScalingGroup, from topology.Wa
 }
 
 // isAboutToRoll reports whether the plan replaces the group's instances, and nothing blocks that.
-func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.Marks) bool {
+func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks groupstatus.Marks) bool {
 	ref := group.Ref()
 	if in.IsSetAside(ref) || in.Admit(in.ClassifyRoll(group, marks.RolledFrom), ref).IsSet() {
 		return false

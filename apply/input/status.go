@@ -3,9 +3,9 @@ package input
 import (
 	"slices"
 
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Stored is what the state store has for [Cluster.WithStatuses].
@@ -32,7 +32,7 @@ func (in Cluster) WithStatuses(stored Stored) Cluster {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		ref := group.Ref()
 		previous := stored.Statuses[ref]
-		if previous.IsZero() && len(in.Facts.Marks[ref]) == 0 && !in.isRelabeling(ref) {
+		if previous.IsZero() && !in.Facts.Marks[ref].IsSet() && !in.isRelabeling(ref) {
 			continue
 		}
 
@@ -57,7 +57,7 @@ func (in Cluster) observeGroup(group topology.AutoScalingGroup, stored Stored) g
 	mayBeLost := stored.IsLost || (!previous.LostAt.IsZero() && !isConfirmed)
 
 	return groupstatus.Observation{
-		Tags:           in.Facts.Marks[ref],
+		Marks:          in.Facts.Marks[ref],
 		Launches:       in.revisionOf(in.Have(), group),
 		Version:        in.LaunchedVersion(ref, in.Groups[ref].Group),
 		IsRolledBack:   in.IsRolledBack(ref),
@@ -97,7 +97,7 @@ func (in Cluster) IsInAttempt(group topology.Ref) bool {
 
 	hasInstances := in.Facts.Desired[group] > 0
 	isSuperseded := in.IsRevert(group) || in.HasNewerTemplate(group)
-	triesTemplate := in.IsRolling(group) && hasInstances && !isSuperseded
+	triesTemplate := in.HasUnfinishedRollout(group) && hasInstances && !isSuperseded
 	return change.Effect != diff.Delete && (relabels || replacesOnRequest || triesTemplate)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A Target is the desired state of a cluster, with the plan and the settings for reaching it.
@@ -22,7 +23,7 @@ type Target struct {
 	// StrandsWorkloads is set if a user has confirmed that the new node labels leave a workload without a node.
 	StrandsWorkloads bool
 	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.
-	EndedHalts map[topology.Ref]topology.Halt
+	EndedHalts map[topology.Ref]groupstatus.Halt
 }
 
 // Expected returns the groups and etcd members that should work now: the desired ones, except for pending member replacements.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A GroupState is why a group could get its new launch template before its turn.
@@ -137,7 +138,7 @@ func (in Cluster) CommittedGroup(ref topology.Ref) topology.AutoScalingGroup {
 }
 
 // hasForeignTemplate reports whether a rolling group launches something other than its rollout has written.
-func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from topology.WayBack) bool {
+func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from groupstatus.WayBack) bool {
 	// A digest names the image as the manifests do, so it can only be compared while they still ask for the same.
 	isComparable := from.Digest != "" && from.Digest == in.CommittedGroup(have.Ref()).Template
 
@@ -151,14 +152,14 @@ func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from topolo
 // taken out until it has. A version that the group names by number was checked when it was set.
 func (in Cluster) NeedsAcceptance(ref topology.Ref, live actual.Group) bool {
 	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
-	from := topology.ParseMarks(live.Marks).RolledFrom
+	from := live.Marks.RolledFrom
 	version := in.LaunchedVersion(ref, live)
 	if group.Follows == "" || from.Accepted == version {
 		return false
 	}
 
 	// Neither a rollout nor a rollback replaces a node for another client's version.
-	isRollback := in.IsRolledBack(ref) || in.MarksOf(ref).Halt.IsSet()
+	isRollback := in.IsRolledBack(ref) || in.MarksOf(ref).IsHalted
 	if in.hasForeignTemplate(group, from) && !isRollback {
 		return false
 	}

@@ -55,7 +55,7 @@ func (in Cluster) WorkerGroups() (groups []WorkerGroup) {
 		workers := health.AssessWorkers(in.Observation, want, in.Rolling[ref].RecoveryLimit())
 		allJoined := !slices.ContainsFunc(workers, func(worker health.Worker) bool { return !worker.Joined })
 		isFullSize := in.CountInService(ref) >= in.MinSize(want)
-		hasMarks := len(in.Facts.Marks[ref]) > 0
+		hasMarks := in.Facts.Marks[ref].IsSet()
 		if allJoined && isFullSize && !hasMarks {
 			continue
 		}

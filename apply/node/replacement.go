@@ -214,7 +214,7 @@ func isStillBroken(node health.Node, group input.Group) bool {
 	switch {
 	case group.FailedValidation():
 		return true
-	case group.Marks.Halt.IsSet():
+	case group.Marks.IsHalted:
 		return health.HasTwoFailedChecks(node.Checks)
 	}
 	return health.IsConfirmedBroken(node.Checks)

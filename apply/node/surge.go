@@ -132,7 +132,7 @@ func (r *Remover) TrimSurges(ctx context.Context) error {
 
 func (r *Remover) trimSurgeOf(ctx context.Context, group topology.AutoScalingGroup) error {
 	ref := group.Ref()
-	recorded := topology.ParseSurge(r.in.Facts.Marks[ref])
+	recorded := topology.ParseSurge(r.in.Facts.Marks[ref].Other)
 	remaining := r.in.CountSurge(ref)
 	isHalted := r.in.HaltOf(ref).IsSet()
 	isRolling := len(r.in.Plan.Change(ref).Old) > 0 && !isHalted
@@ -204,7 +204,7 @@ func (r *Remover) trimSurge(ctx context.Context, live asgtypes.AutoScalingGroup)
 	switch {
 	case !left.IsSet():
 		return r.groups.Unmark(ctx, group, []string{topology.TagSurge})
-	case left != topology.ParseSurge(discovery.GroupOf(live).Marks):
+	case left != topology.ParseSurge(discovery.GroupOf(live).Marks.Other):
 		return r.groups.SetMark(ctx, group, topology.TagSurge, left.String())
 	}
 	return nil

@@ -35,7 +35,7 @@ func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScaling
 func (r *Remover) ResumeLaunches(ctx context.Context) error {
 	var errs []error
 	for group, marks := range r.in.Facts.Marks {
-		if marks[topology.TagSuspended] == "" || r.keepSuspended.has(group.Name) {
+		if marks.Other[topology.TagSuspended] == "" || r.keepSuspended.has(group.Name) {
 			continue
 		}
 		if err := r.resumeLaunches(ctx, group.Name); err != nil {

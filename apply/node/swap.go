@@ -176,7 +176,7 @@ func (r *Remover) FinishSwaps(ctx context.Context) error {
 }
 
 func (r *Remover) findSwap(group topology.Ref) (topology.Swap, bool) {
-	return topology.ParseSwap(r.in.Facts.Marks[group][topology.TagSwap])
+	return topology.ParseSwap(r.in.Facts.Marks[group].Other[topology.TagSwap])
 }
 
 // awaitSwap returns a [*condition.WaitError] if a group was observed in the middle of a swap, when its sizes mislead.

@@ -8,10 +8,10 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // node carries the rules for a control-plane group.
@@ -60,7 +60,7 @@ func (n node) handleMissingInstance() action.Advice {
 	case n.Suspended:
 		advice.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
 	case n.Launch.Failure != "":
-		canHalt := !n.Marks.Halt.IsSet()
+		canHalt := !n.Marks.IsHalted
 		return reportLaunchFailure(n.Group, canHalt)
 	case n.RolloutPending || n.Marks.RolledFrom.IsSet():
 		return action.Advice{Verb: noAction} // the rollout terminated the instance
@@ -153,7 +153,7 @@ func (n node) reportCorruptMember() action.Advice {
 func (n node) skipIfChanging() action.Advice {
 	// The group may still launch the template that halted the rollout, and a replacement would then fail in the same way.
 	instance := n.OnlyInstance()
-	runsFailedTemplate := n.Marks.Halt.IsSet() && instance.Version == n.Marks.Halt.Version
+	runsFailedTemplate := n.Marks.IsHalted && instance.Version == n.Marks.Halt.Version
 	if runsFailedTemplate && !instance.HasReadyAfterTag {
 		return action.Advice{Verb: noAction}
 	}
@@ -216,7 +216,7 @@ func (n node) waitForGracePeriod() action.Advice {
 // wasNeverReady reports whether the instance is the first from a new launch template, or replaces one that a repair terminated.
 // Had it been ready, the mark that shows this would have been removed.
 func (n node) wasNeverReady(instance actual.Instance) bool {
-	isCanary := n.RunsUnprovenTemplate(instance) && !n.Marks.Halt.IsSet()
+	isCanary := n.RunsUnprovenTemplate(instance) && !n.Marks.IsHalted
 	return isCanary || n.replacesTerminated(instance)
 }
 

@@ -1,7 +1,7 @@
 // Package repair decides how to repair the broken instances of an Auto Scaling group.
 //
 // Start with [NextForControlPlane] and [NextForWorkers]. Both apply a list of rules in order, and the first that matches decides.
-// The operation's record is in the group's tags, as [topology.Marks].
+// The operation's record is in the group's tags, as [groupstatus.Marks].
 //
 // AWS repairs most faults itself, so a group first gets a grace period. Then comes the smallest remedy that can help: detach a
 // volume from a dead instance, or terminate an instance so that its group replaces it. Each is tried once, or a few times. After
@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // NextForControlPlane returns the next repair action for a control-plane group. A termination still needs [ApplyGate].
@@ -62,7 +63,7 @@ func RecordTermination(group input.Group, instance string) action.Decision {
 		return action.Decision{}
 	}
 
-	mark := topology.Termination{Digest: group.Digest, At: group.Now, Instance: instance, Count: group.Marks.Terminated.Count + 1}
+	mark := groupstatus.Termination{Digest: group.Digest, At: group.Now, Instance: instance, Count: group.Marks.Terminated.Count + 1}
 	return action.Do(action.Mark{Group: group.Ref.Name, Key: topology.TagTerminated, Value: mark})
 }
 
@@ -114,8 +115,7 @@ func reportLaunchFailure(group input.Group, canHalt bool) action.Advice {
 
 // clearRepairMarks lets a group whose nodes work forget its earlier repairs. A rollout does that when it ends.
 func clearRepairMarks(group input.Group) action.Advice {
-	isRolling := group.Marks.RolledFrom.IsSet() && !group.Marks.Halt.IsSet()
-	if isRolling || group.RolloutPending || len(ListObsoleteMarks(group)) == 0 {
+	if group.Marks.IsRolling || group.RolloutPending || len(ListObsoleteMarks(group)) == 0 {
 		return action.Advice{Verb: noAction}
 	}
 	return action.Advice{Verb: action.VerbClearMarks}
@@ -124,6 +124,6 @@ func clearRepairMarks(group input.Group) action.Advice {
 // ListObsoleteMarks returns the keys of the tags that [action.VerbClearMarks] removes. A halt keeps those of its rollout.
 func ListObsoleteMarks(group input.Group) []string {
 	return slices.DeleteFunc(slices.Clone(group.Marks.TagKeys), func(key string) bool {
-		return group.Marks.Halt.IsSet() && (key == topology.TagHalted || key == topology.TagRolledFrom)
+		return group.Marks.IsHalted && (key == topology.TagHalted || key == topology.TagRolledFrom)
 	})
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // workers carries the rules for a group without etcd members.
@@ -27,7 +27,7 @@ var workerRepairRules = []repairRule[workers]{
 
 // skipIfTemplateFailed repairs nothing in a halted group until it is rolled back. A successor would fail too.
 func (w workers) skipIfTemplateFailed() action.Advice {
-	return noActionIf(w.Marks.Halt.IsSet() && w.Version != w.Marks.Halt.LastGoodVersion)
+	return noActionIf(w.Marks.IsHalted && w.Version != w.Marks.Halt.LastGoodVersion)
 }
 
 // checkLaunches reports failed launches of a group that is below its desired capacity.

@@ -190,7 +190,7 @@ func (g Groups) keepSurge(ctx context.Context, want topology.AutoScalingGroup) (
 		return 0, fmt.Errorf("read the group's sizes: %w", err)
 	}
 
-	surge := topology.ParseSurge(discovery.GroupOf(live).Marks)
+	surge := topology.ParseSurge(discovery.GroupOf(live).Marks.Other)
 	if !surge.IsSet() {
 		return want.Max, nil
 	}

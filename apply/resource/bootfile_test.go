@@ -234,7 +234,7 @@ func TestBlockedGroupSwitchesEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		from := topology.ParseMarks(live.Marks).RolledFrom
+		from := live.Marks.RolledFrom
 		version := w.observe(t, w.Topology(t, next...)).Bindings.VersionNumber(next[0].Ref(), live.Version)
 		if (version == "2") != switches || from.Irreversible != switches {
 			t.Errorf("%s key pair: launches version %s and is marked %q; want version 2 and an irreversible mark only with the new key pair", keypair, version, from)

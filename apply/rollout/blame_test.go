@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // newWorkloadFailure has replaced i-a1, and with it one of the three pods of web. That one is now on i-new.
@@ -20,7 +21,7 @@ func newWorkloadFailure(t *testing.T) *rollout {
 
 	r.startRollout()
 	r.in.Instances[len(r.in.Instances)-1].TemplateVersion = "2"
-	r.in.Facts.Marks = map[topology.Ref]topology.Tags{groupA: {topology.TagRolledFrom: "at=2026-01-01T00:00:00Z version=1"}}
+	r.in.Facts.Marks = map[topology.Ref]groupstatus.Marks{groupA: groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: "at=2026-01-01T00:00:00Z version=1"})}
 	r.reconcile(requiredSuccesses)
 
 	r.replace("i-a1")
@@ -125,7 +126,7 @@ func TestWhatEndsTheHaltForAWorkload(t *testing.T) {
 				Group:     input.Group{Ref: groupA, Version: "1", Health: r.validations[groupA]},
 				Instances: []health.Worker{{ID: "i-new"}},
 			}
-			group.Marks.Halt = topology.Halt{At: r.in.At, Version: "2", LastGoodVersion: "1", KeepsNodes: true}
+			group.Marks = group.Marks.WithHalt(groupstatus.Halt{At: r.in.At, Version: "2", LastGoodVersion: "1", KeepsNodes: true})
 			if got := NextForWorkers(group); got.Verb != tc.want {
 				t.Errorf("advice = %q (%s), want %q", got.Verb, got.Reason, tc.want)
 			}

@@ -38,7 +38,7 @@ func keepForRollback(in input.Cluster, change diff.Change) action.Decision {
 	}
 
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if in.IsRolling(group.Ref()) && in.Facts.Desired[group.Ref()] > 0 {
+		if in.HasUnfinishedRollout(group.Ref()) && in.Facts.Desired[group.Ref()] > 0 {
 			why := "it is kept until the rollout of " + group.Name + " is validated"
 			return action.Wait(condition.Of(condition.HealthPending, "why", why))
 		}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts

@@ -13,7 +13,7 @@ import (
 
 // NextForControlPlane returns whether a control-plane group finishes, halts or rolls back now. Empty advice leaves the group to repairs.
 func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
-	if group.Marks.Halt.IsSet() {
+	if group.Marks.IsHalted {
 		return rollBackControlPlane(group).For(group.Ref)
 	}
 
@@ -26,7 +26,7 @@ func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
 
 // NextForWorkers is like [NextForControlPlane] for a group without etcd members.
 func NextForWorkers(group input.WorkerGroup) action.Advice {
-	if group.Marks.Halt.IsSet() {
+	if group.Marks.IsHalted {
 		return rollBackWorkers(group).For(group.Ref)
 	}
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestAHaltKeepsTheReasonWhyAWSRefusedItsRollback(t *testing.T) {
@@ -21,7 +21,7 @@ func TestAHaltKeepsTheReasonWhyAWSRefusedItsRollback(t *testing.T) {
 	r.reconcile(1)
 
 	group := input.WorkerGroup{Group: input.Group{Ref: groupA, Health: r.validations[groupA]}}
-	group.Marks.Halt = topology.Halt{At: r.in.At, Version: "2", Refused: "1", Irreversible: true}
+	group.Marks = group.Marks.WithHalt(groupstatus.Halt{At: r.in.At, Version: "2", Refused: "1", Irreversible: true})
 	got := NextForWorkers(group).Reason.String()
 	for _, want := range []string{crashLoop, "AWS refuses the rollback: the key pair does not exist", "version 1 can no longer be launched"} {
 		if !strings.Contains(got, want) {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // maxHaltAddons is how many addon hashes fit into the halt tag beside its other fields.
@@ -23,7 +24,7 @@ const addonHashBytes = 2
 
 // HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
 // that cannot be undone gets no version to roll back to, unless it has never launched an instance.
-func (r Record) HaltMark(in input.Cluster, group input.Group, instance, image string) topology.Halt {
+func (r Record) HaltMark(in input.Cluster, group input.Group, instance, image string) groupstatus.Halt {
 	// While the manifests have to wait, they may have other addons than those that the rollout has installed.
 	installed := in.Have()
 	if appliesManifests(in, group.Ref) {
@@ -32,7 +33,7 @@ func (r Record) HaltMark(in input.Cluster, group input.Group, instance, image st
 
 	current, _ := topology.Find[topology.AutoScalingGroup](in.Have(), group.Ref)
 	addons := slices.Sorted(maps.Keys(r.Addons))
-	halt := topology.Halt{
+	halt := groupstatus.Halt{
 		At:        group.Now,
 		Instance:  instance,
 		Version:   group.Version,
@@ -68,7 +69,7 @@ func appliesManifests(in input.Cluster, group topology.Ref) bool {
 
 // hashAttemptedManifests returns the digests of the manifests that a group's attempt works for. Those that have to wait have not
 // been tried, and may be the fix.
-func hashAttemptedManifests(in input.Cluster, group topology.Ref, from topology.WayBack) topology.ManifestDigests {
+func hashAttemptedManifests(in input.Cluster, group topology.Ref, from groupstatus.WayBack) groupstatus.ManifestDigests {
 	if from.Manifests.IsSet() && !appliesManifests(in, group) {
 		return from.Manifests
 	}
@@ -76,13 +77,13 @@ func hashAttemptedManifests(in input.Cluster, group topology.Ref, from topology.
 }
 
 // hashManifests returns the digests of the present manifests, or zero if they are unknown or lack the group.
-func hashManifests(in input.Cluster, ref topology.Ref) topology.ManifestDigests {
+func hashManifests(in input.Cluster, ref topology.Ref) groupstatus.ManifestDigests {
 	group, isPlanned := topology.Find[topology.AutoScalingGroup](in.Committed, ref)
 	if !isPlanned || group.BootFilesPending != "" {
-		return topology.ManifestDigests{}
+		return groupstatus.ManifestDigests{}
 	}
 
-	return topology.ManifestDigests{
+	return groupstatus.ManifestDigests{
 		Spec: fmt.Sprintf("%.4x", sha256.Sum256([]byte(in.UntaggedDigest))),
 		Boot: diff.LaunchRevision(in.Committed, group, in.Bindings),
 	}
@@ -90,7 +91,7 @@ func hashManifests(in input.Cluster, ref topology.Ref) topology.ManifestDigests 
 
 // HasFix reports whether a commit has changed what failed: the group's template, its launch settings, or an addon of that rollout.
 // It compares the manifests of the halt with the present ones. What the group launches or runs now does not count.
-func HasFix(in input.Cluster, group topology.Ref, halt topology.Halt) bool {
+func HasFix(in input.Cluster, group topology.Ref, halt groupstatus.Halt) bool {
 	wanted, stays := topology.Find[topology.AutoScalingGroup](in.Committed, group)
 	if !stays {
 		return true
@@ -123,7 +124,7 @@ func HasFix(in input.Cluster, group topology.Ref, halt topology.Halt) bool {
 }
 
 // changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.
-func changesAddonOf(halt topology.Halt, want topology.Topology) bool {
+func changesAddonOf(halt groupstatus.Halt, want topology.Topology) bool {
 	if halt.Addons == "" {
 		return false
 	}

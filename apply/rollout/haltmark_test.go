@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A rendering is the text of the manifests, with what planning makes of it for one control-plane group.
@@ -114,11 +115,11 @@ func TestHasFix(t *testing.T) {
 		}
 
 		attempt := failed.input(t, input.ModeApply)
-		from := topology.WayBack{At: time.Now(), Version: "1", Digest: failed.template().Digest(), Manifests: hashManifests(attempt, ref)}
-		group := input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: topology.Marks{RolledFrom: from}}
+		from := groupstatus.WayBack{At: time.Now(), Version: "1", Digest: failed.template().Digest(), Manifests: hashManifests(attempt, ref)}
+		group := input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: groupstatus.Marks{RolledFrom: from}}
 
 		in := next.input(t, input.ModeApply)
-		in.Facts.Marks = map[topology.Ref]topology.Tags{ref: {topology.TagRolledFrom: from.String()}}
+		in.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: from.String()})}
 		in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{good.template().Ref(): {
 			"1": {Content: good.template(), Digest: good.template().Digest()},
 			"2": {Content: failed.template(), Digest: failed.template().Digest()},

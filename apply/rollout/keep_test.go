@@ -7,11 +7,12 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestAKeyPairStaysWhileAGroupCanRollBack(t *testing.T) {
 	group := topology.AutoScalingGroup{Name: "nodes"}
-	rolled := topology.Tags{topology.TagRolledFrom: topology.WayBack{At: time.Now(), Version: "1"}.String()}
+	rolled := topology.Tags{topology.TagRolledFrom: groupstatus.WayBack{At: time.Now(), Version: "1"}.String()}
 	for name, c := range map[string]struct {
 		marks   topology.Tags
 		desired int
@@ -23,7 +24,7 @@ func TestAKeyPairStaysWhileAGroupCanRollBack(t *testing.T) {
 	} {
 		var in input.Cluster
 		in.Want, _ = topology.New(group)
-		in.Facts.Marks = map[topology.Ref]topology.Tags{group.Ref(): c.marks}
+		in.Facts.Marks = map[topology.Ref]groupstatus.Marks{group.Ref(): groupstatus.ParseMarks(c.marks)}
 		in.Facts.Desired = map[topology.Ref]int{group.Ref(): c.desired}
 		d := keepForRollback(in, diff.Change{Ref: topology.KeyPair{Name: "old"}.Ref(), Effect: diff.Delete})
 		if waits := d.Wait.IsSet(); waits != c.waits {

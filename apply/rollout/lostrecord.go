@@ -43,7 +43,7 @@ func (r *Record) rebuild(v *view) {
 func findRolloutStart(in input.Cluster, group topology.Ref) time.Time {
 	marks := in.MarksOf(group)
 	switch {
-	case in.IsRolling(group):
+	case in.HasUnfinishedRollout(group):
 		return marks.RolledFrom.At
 	case marks.Round.IsSet():
 		return marks.Round.At

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestNewNodesAreStillJudgedWithoutTheRecord(t *testing.T) {
@@ -34,8 +35,8 @@ func TestNewNodesAreStillJudgedWithoutTheRecord(t *testing.T) {
 			r := newRollout(t)
 			r.reconcile(1)
 
-			from := topology.WayBack{At: r.in.At, Version: "1"}
-			r.in.Facts.Marks = map[topology.Ref]topology.Tags{groupA: {topology.TagRolledFrom: from.String()}}
+			from := groupstatus.WayBack{At: r.in.At, Version: "1"}
+			r.in.Facts.Marks = map[topology.Ref]groupstatus.Marks{groupA: groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: from.String()})}
 			r.startRollout()
 			r.replace("i-a1")
 			r.setPodState(crashLoop, test.failing)

@@ -42,7 +42,7 @@ type Input struct {
 func (in Input) admit(act admission.Action, change diff.Change) condition.Condition {
 	obstacles := in.ObstaclesTo(change)
 	obstacles[admission.ClusterHalt] = condition.First(in.Blocked, obstacles[admission.ClusterHalt])
-	if in.ReadMarks(change.Ref, in.Live.Marks).Halt.IsSet() {
+	if in.ReadMarks(change.Ref, in.Live.Marks).IsHalted {
 		obstacles[admission.GroupHalt] = obstacles[admission.ClusterHalt]
 	}
 	return obstacles.Admit(act)
@@ -153,8 +153,7 @@ func DescribeChange(change diff.Change) string {
 // HasStarted reports whether a group has a tag that records a rollout or a repair, or a node is being drained. The nodes are
 // checked because a rollout of workers that keeps their template leaves no tag.
 func HasStarted(in input.Cluster) bool {
-	for _, tags := range in.Facts.Marks {
-		marks := topology.ParseMarks(tags)
+	for _, marks := range in.Facts.Marks {
 		isOnlyInDoubt := len(marks.TagKeys) == 1 && marks.Unhealthy.Inconclusive
 		if len(marks.TagKeys) > 0 && !isOnlyInDoubt {
 			return true

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {
@@ -55,11 +56,11 @@ func nodePool(_ *rollout.Input, c *diff.Change) {
 }
 
 func begun(in *rollout.Input, _ *diff.Change) {
-	in.Live.Marks = topology.Tags{topology.TagRolledFrom: "at=2026-11-21T12:00:00Z version=7"}
+	in.Live.Marks = groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: "at=2026-11-21T12:00:00Z version=7"})
 }
 
 func accepted(in *rollout.Input, _ *diff.Change) {
-	in.Live.Marks[topology.TagRolledFrom] += " accepted=1"
+	in.Live.Marks.RolledFrom.Accepted = "1"
 }
 
 func written(in *rollout.Input, c *diff.Change) {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A planSummary is what the rollout derives from the plan and the manifests, once for each reconcile.
@@ -151,7 +151,7 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 		Changes:           change.Effect != diff.None,
 		ReplacesInstances: drainsNodes && slices.ContainsFunc(change.Old, isReplaced),
 		RolloutStarted:    marks.RolledFrom.IsSet(),
-		Halted:            marks.Halt.IsSet(),
+		Halted:            marks.IsHalted,
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A labelStage is some nodes of a group that gets the label team=shop, with version 2 of its template.
@@ -265,7 +266,7 @@ func TestAChangeInPlaceDoesNotUndoARollback(t *testing.T) {
 			cluster, change := stageLabelRollout([]labelStage{{count: 1, tagsOnly: true}})
 			change.Fields = []diff.FieldChange{{Path: "template", Effect: diff.InPlace}}
 			halted := topology.AutoScalingGroup{Name: tc.haltedGroup}.Ref()
-			cluster.Facts.Marks = map[topology.Ref]topology.Tags{halted: {topology.TagHalted: "at=2027-01-02T11:00:00Z"}}
+			cluster.Facts.Marks = map[topology.Ref]groupstatus.Marks{halted: groupstatus.ParseMarks(topology.Tags{topology.TagHalted: "at=2027-01-02T11:00:00Z"})}
 			in := Input{Cluster: cluster, Blocked: cluster.Halt()}
 
 			_, state := Advance(cluster, Checks{}, Record{})

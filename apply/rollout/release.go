@@ -31,7 +31,7 @@ func MayReleasePermissions(in input.Cluster) bool {
 		return diff.RetainsPermissions(role)
 	})
 	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(group topology.AutoScalingGroup) bool {
-		return in.IsRolling(group.Ref())
+		return in.HasUnfinishedRollout(group.Ref())
 	})
 	return retains && mayRollBack
 }

@@ -12,7 +12,7 @@ import (
 
 // rollControlPlane gives a control-plane group its new launch template, and replaces its node.
 func rollControlPlane(in Input, change diff.Change, group topology.AutoScalingGroup) action.Decision {
-	next := in.ClassifyRoll(group, topology.ParseMarks(in.Live.Marks).RolledFrom)
+	next := in.ClassifyRoll(group, in.Live.Marks.RolledFrom)
 	if node := in.Current.Node(change.Ref); node.KubeNode.DrainPostponed && node.Leaving.IsZero() {
 		next = admission.TakeOut // it was given back when its drain got stuck in a pause
 	}
@@ -27,7 +27,7 @@ func rollControlPlane(in Input, change diff.Change, group topology.AutoScalingGr
 // rollWorkers gives a group its new launch template, and replaces its instances. While it may not get that, only the drains in
 // progress continue.
 func rollWorkers(in Input, state *State, change diff.Change, group topology.AutoScalingGroup) action.Decision {
-	next := in.ClassifyRoll(group, topology.ParseMarks(in.Live.Marks).RolledFrom)
+	next := in.ClassifyRoll(group, in.Live.Marks.RolledFrom)
 	if wait := condition.First(in.Current.AwaitReady(), in.admit(next, change)); wait.IsSet() {
 		return action.Wait(wait)
 	}
@@ -80,7 +80,7 @@ func switchTemplate(in Input, group topology.AutoScalingGroup) action.Decision {
 func prepareGroup(in Input, group topology.AutoScalingGroup) action.Decision {
 	change := in.Plan.Change(group.Ref())
 	decision := beginRoll(in, group).Then(updateGroup(in, group))
-	from := topology.ParseMarks(in.Live.Marks).RolledFrom
+	from := in.Live.Marks.RolledFrom
 	awaitCheck := condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced")
 
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // rollBackControlPlane first gives a halted group the last launch template version that worked, and then terminates the failed
@@ -166,7 +166,7 @@ func restoreTemplate(group input.Group, where string) action.Advice {
 const maxRollbacks = 3
 
 // explainNoWayBack says why a halted group does not roll back.
-func explainNoWayBack(halt topology.Halt) string {
+func explainNoWayBack(halt groupstatus.Halt) string {
 	if halt.Refused == "" || halt.Refused == halt.Version {
 		return "there is none to roll back to"
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A lineup is a cluster in which a commit gives the groups cp, db and web a new launch template. Each has one Ready node.
@@ -48,7 +49,7 @@ func newLineup() *lineup {
 	l.in.Kubernetes.Nodes = actual.Nodes{HasAccess: true, ByInstance: map[string]kube.Node{}}
 	l.in.Facts = actual.Facts{
 		Desired:          map[topology.Ref]int{},
-		Marks:            map[topology.Ref]topology.Tags{},
+		Marks:            map[topology.Ref]groupstatus.Marks{},
 		TemplateVersions: map[topology.Ref]map[string]topology.TemplateVersion{},
 		AttachedTo:       map[topology.Ref]string{{Name: "etcd"}: "cp-0"},
 	}
@@ -139,7 +140,7 @@ func webHasRolled(l *lineup) {
 	l.groups["web"].types = []string{"old", "earlier"}
 	l.groups["web"].versions = []int{1, 2}
 	l.in.Kubernetes.Nodes.ByInstance["web-1"] = kube.Node{Name: "web-1", Ready: true}
-	l.in.Facts.Marks[refOf("web")] = topology.Tags{topology.TagRolledFrom: "at=2026-11-21T11:00:00Z version=1"}
+	l.in.Facts.Marks[refOf("web")] = groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: "at=2026-11-21T11:00:00Z version=1"})
 }
 
 func webIsReverted(l *lineup) { l.groups["web"].wantedType = "old" }
@@ -177,7 +178,7 @@ func cannotLaunch(group string) func(*lineup) {
 
 func hasHalted(group string) func(*lineup) {
 	return func(l *lineup) {
-		l.in.Facts.Marks[refOf(group)] = topology.Tags{topology.TagHalted: "at=2026-11-21T11:00:00Z"}
+		l.in.Facts.Marks[refOf(group)] = groupstatus.ParseMarks(topology.Tags{topology.TagHalted: "at=2026-11-21T11:00:00Z"})
 	}
 }
 
@@ -353,7 +354,7 @@ func TestTheWayBackIsTheLastTemplateWithAValidatedNode(t *testing.T) {
 		got := cluster.MarksOf(web).RolledFrom.Version
 		for _, a := range rollout.Next(in, state, cluster.StepOf(web)).Actions {
 			if mark, isMark := a.(action.Mark); isMark {
-				got = mark.Value.(topology.WayBack).Version
+				got = mark.Value.(groupstatus.WayBack).Version
 			}
 		}
 

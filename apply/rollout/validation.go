@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/eviction"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // An assessment is an observation with the verdict on each subject. Its methods only read.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // beginRoll records the launch template version to roll back to, and whether that is possible, before a group is changed.
@@ -53,7 +53,7 @@ func beginRoll(in Input, group topology.AutoScalingGroup) action.Decision {
 }
 
 // saveWayBack adds the launch settings that a change overwrites to the mark from, and writes that unless the group has it already.
-func saveWayBack(change diff.Change, existing, from topology.WayBack) action.Decision {
+func saveWayBack(change diff.Change, existing, from groupstatus.WayBack) action.Decision {
 	have, _ := change.Have.(topology.AutoScalingGroup)
 
 	fields := slices.Concat(from.RestoredFields(), listRestorableFields(change))
@@ -95,7 +95,7 @@ func VerifyNewTemplate(in input.Cluster, group topology.Ref) action.VerifyTempla
 
 	isUnwritten := change.Has("mixed") && slices.Contains(marks.RolledFrom.RestoredFields(), "mixed")
 	needsOtherWrite := change.ChangesTemplateVersion() || change.Has("warmPool")
-	if !isUnwritten || needsOtherWrite || !in.Mode.AppliesPlan() || marks.Halt.IsSet() {
+	if !isUnwritten || needsOtherWrite || !in.Mode.AppliesPlan() || marks.IsHalted {
 		return verify
 	}
 
@@ -105,13 +105,13 @@ func VerifyNewTemplate(in input.Cluster, group topology.Ref) action.VerifyTempla
 	return verify
 }
 
-// writeWayBack stores [topology.Marks.RolledFrom] in the group's tags.
-func writeWayBack(group topology.AutoScalingGroup, from topology.WayBack) action.Decision {
+// writeWayBack stores [groupstatus.Marks.RolledFrom] in the group's tags.
+func writeWayBack(group topology.AutoScalingGroup, from groupstatus.WayBack) action.Decision {
 	return action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})
 }
 
-// markWayBack returns [topology.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
-func markWayBack(in Input, group topology.AutoScalingGroup, from topology.WayBack) topology.WayBack {
+// markWayBack returns [groupstatus.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
+func markWayBack(in Input, group topology.AutoScalingGroup, from groupstatus.WayBack) groupstatus.WayBack {
 	ref := group.Ref()
 	current := in.OriginalVersion(ref, in.LaunchedVersion(ref, in.Live), from.Version)
 	good := cmp.Or(findValidatedVersion(in, group, from), from.Version, current)
@@ -121,7 +121,7 @@ func markWayBack(in Input, group topology.AutoScalingGroup, from topology.WayBac
 	// nothing about this one, so the mark starts afresh.
 	irreversible := isIrreversible(in, group)
 	startsAfresh := current == from.Version && (irreversible || from.Irreversible)
-	fresh := topology.WayBack{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
+	fresh := groupstatus.WayBack{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
 	switch {
 	case !from.IsSet(), good != from.Version:
 		from = fresh
@@ -140,7 +140,7 @@ func markWayBack(in Input, group topology.AutoScalingGroup, from topology.WayBac
 
 // findValidatedVersion returns the newest launch template version of which the group has a healthy node, or "". The desired
 // content counts as newest, because a revert must not roll back to what it reverts.
-func findValidatedVersion(in Input, group topology.AutoScalingGroup, from topology.WayBack) (version string) {
+func findValidatedVersion(in Input, group topology.AutoScalingGroup, from groupstatus.WayBack) (version string) {
 	ref := group.Ref()
 
 	// New tags do not make the nodes of this very attempt its way back.

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestANewTemplateIsCheckedWithItsPolicy(t *testing.T) {
@@ -44,7 +45,7 @@ func TestANewTemplateIsCheckedWithItsPolicy(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			group := topology.AutoScalingGroup{Name: "nodes"}.Ref()
 			in := input.Cluster{Mode: test.mode}
-			in.Facts.Marks = map[topology.Ref]topology.Tags{group: test.marks}
+			in.Facts.Marks = map[topology.Ref]groupstatus.Marks{group: groupstatus.ParseMarks(test.marks)}
 			in.Plan.Changes = []diff.Change{{Ref: group, Fields: []diff.FieldChange{{Path: "mixed"}}}}
 
 			got := rollout.VerifyNewTemplate(in, group).Fields

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func rotateCommand() *cobra.Command {
@@ -113,8 +114,8 @@ func rotateKeysets(
 	// An empty plan is not enough: it is empty as soon as the last old instance is gone. If the replacement then fails, the group
 	// rolls back to the old keys.
 	allMarks := slices.Collect(maps.Values(planned.State.Facts.Marks))
-	isRolling := slices.ContainsFunc(allMarks, func(marks topology.Tags) bool { return marks[topology.TagRolledFrom] != "" })
-	if isRolling || !controlPlane.Ready() {
+	mayRollBack := slices.ContainsFunc(allMarks, func(marks groupstatus.Marks) bool { return marks.RolledFrom.IsSet() })
+	if mayRollBack || !controlPlane.Ready() {
 		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate check")
 	}
 

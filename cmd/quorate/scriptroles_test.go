@@ -96,7 +96,7 @@ func readLaunches(ctx context.Context, clients awsapi.Clients) (old, later map[s
 		if version == topology.LatestVersion && len(g.Instances) > 0 {
 			version = *g.Instances[len(g.Instances)-1].LaunchTemplate.Version
 		}
-		old[role] = old[role] || version == "1" || topology.ParseMarks(live.Marks).RolledFrom.Version == "1"
+		old[role] = old[role] || version == "1" || live.Marks.RolledFrom.Version == "1"
 		later[role] = later[role] || version != "1"
 	}
 	return old, later

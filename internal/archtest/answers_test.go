@@ -36,7 +36,7 @@ var answers = []struct {
 		question: "how much of its time has a template used?",
 		ask:      "groupstatus.Trial.ReadySince",
 		name:     "Excused",
-		files:    []string{"apply/groupstatus/trial.go"},
+		files:    []string{"topology/groupstatus/trial.go"},
 	},
 	{
 		question: "which pods does a drain answer for?",
@@ -60,7 +60,37 @@ var answers = []struct {
 		question: "is the group halted?",
 		ask:      "input.Cluster.HaltOf",
 		name:     "TagHalted",
-		files:    []string{"apply/groupstatus/tags.go", "apply/repair.go", "apply/repair/repair.go", "apply/template.go"},
+		files: []string{
+			"apply/repair.go", "apply/repair/repair.go", "apply/template.go",
+			"topology/groupstatus/marks.go", "topology/groupstatus/tags.go",
+		},
+	},
+	{
+		question: "what do the tags of a group say?",
+		ask:      "actual.Facts.Marks",
+		name:     "ParseMarks",
+		files:    []string{"actual/discovery/observe.go", "actual/discovery/reader.go"},
+	},
+	{
+		question: "what does one of those tags say?",
+		ask:      "actual.Facts.Marks",
+		name:     "ParseFields",
+		files:    []string{"topology/groupstatus/marks.go"},
+	},
+	{
+		question: "is the group rolling, or halted?",
+		ask:      "groupstatus.Marks.IsRolling or IsHalted",
+		name:     "WithHalt",
+		files:    []string{"apply/input/cluster.go", "topology/groupstatus/marks.go", "topology/groupstatus/tags.go"},
+	},
+	{
+		question: "has a rollout begun?",
+		ask:      "groupstatus.Marks.RolledFrom",
+		name:     "TagRolledFrom",
+		files: []string{
+			"apply/repair/repair.go", "apply/rollout/wayback.go", "apply/template.go",
+			"topology/groupstatus/marks.go", "topology/groupstatus/tags.go",
+		},
 	},
 	{
 		question: "does a rollback replace it?",

@@ -197,7 +197,7 @@ func TestPackagesThatDecideImportNoClient(t *testing.T) {
 
 // Every function that does I/O takes a context.
 func TestOperationsAndHealthArePure(t *testing.T) {
-	stages := []string{"actual/health", "apply/action", "apply/backstop", "apply/eviction", "apply/groupstatus", "apply/input"}
+	stages := []string{"actual/health", "apply/action", "apply/backstop", "apply/eviction", "topology/groupstatus", "apply/input"}
 	for _, pkg := range append(stages, operations...) {
 		for name, file := range parseSources(t, pkg) {
 			ast.Inspect(file, func(n ast.Node) bool {

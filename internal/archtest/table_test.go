@@ -18,7 +18,8 @@ const (
 // must be in use.
 var importRules = map[string]importRule{
 	// The model, which all stages share.
-	"topology": {nil, "all stages import the model, so it must not import any of them"},
+	"topology":             {nil, "all stages import the model, so it must not import any of them"},
+	"topology/groupstatus": {[]string{"topology"}, "every stage may read a status, so it must not import any of them"},
 	"condition": {
 		[]string{"internal/printable"},
 		"every package that waits or refuses imports it, so it may import only text formatting",
@@ -60,14 +61,14 @@ var importRules = map[string]importRule{
 	"actual": {
 		[]string{
 			"condition", "desired/instancetype", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable",
-			"topology",
+			"topology", "topology/groupstatus",
 		},
 		"stages do not import each other, so that each can be read, tested and replaced on its own",
 	},
 	"actual/discovery": {
 		[]string{
 			"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/awscall", "internal/durable",
-			"internal/format", "internal/kopsstore", "internal/printable", "topology",
+			"internal/format", "internal/kopsstore", "internal/printable", "topology", "topology/groupstatus",
 		},
 		"it only reads AWS, and does not depend on plans",
 	},
@@ -81,7 +82,7 @@ var importRules = map[string]importRule{
 	},
 
 	// Compare: compute and format the plan.
-	"diff": {[]string{"condition", "internal/karpenter", "internal/printable", "topology"}, pureStageReason},
+	"diff": {[]string{"condition", "internal/karpenter", "internal/printable", "topology", "topology/groupstatus"}, pureStageReason},
 	"diff/render": {
 		[]string{"condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "topology"},
 		"it formats a plan, and must not be able to change or apply one",
@@ -91,10 +92,10 @@ var importRules = map[string]importRule{
 	"apply": {
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/backstop", "apply/creation",
-			"apply/disruption", "apply/etcd", "apply/groupstatus", "apply/input", "apply/node", "apply/order", "apply/quorum",
-			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff",
-			"internal/awsapi", "internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample",
-			"internal/printable", "topology",
+			"apply/disruption", "apply/etcd", "apply/input", "apply/node", "apply/order", "apply/quorum", "apply/repair",
+			"apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff", "internal/awsapi",
+			"internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/printable", "topology",
+			"topology/groupstatus",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
@@ -102,8 +103,8 @@ var importRules = map[string]importRule{
 	"apply/admission": {[]string{"condition"}, "it is one table"},
 	"apply/backstop": {
 		[]string{
-			"apply/action", "apply/creation", "apply/groupstatus", "apply/input", "apply/order", "condition", "diff",
-			"internal/confirm", "internal/printable", "topology",
+			"apply/action", "apply/creation", "apply/input", "apply/order", "condition", "diff", "internal/confirm",
+			"internal/printable", "topology", "topology/groupstatus",
 		},
 		pureStageReason,
 	},
@@ -119,12 +120,11 @@ var importRules = map[string]importRule{
 		},
 		operationReason,
 	},
-	"apply/eviction":    {[]string{"actual/health", "internal/kube", "topology"}, pureStageReason},
-	"apply/groupstatus": {[]string{"topology"}, "every stage may read a status, so it must not import a client"},
+	"apply/eviction": {[]string{"actual/health", "internal/kube", "topology"}, pureStageReason},
 	"apply/input": {
 		[]string{
-			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/groupstatus",
-			"apply/order", "condition", "diff", "internal/confirm", "topology",
+			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "condition", "diff",
+			"internal/confirm", "topology", "topology/groupstatus",
 		},
 		"it defines plain values, and which template a group launches",
 	},
@@ -151,8 +151,8 @@ var importRules = map[string]importRule{
 	},
 	"apply/repair": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/groupstatus", "apply/input", "apply/quorum", "condition",
-			"internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/input", "apply/quorum", "condition", "internal/printable", "topology",
+			"topology/groupstatus",
 		},
 		operationReason,
 	},
@@ -172,9 +172,9 @@ var importRules = map[string]importRule{
 	},
 	"apply/rollout": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/eviction", "apply/groupstatus",
-			"apply/input", "apply/order", "apply/quorum", "condition", "diff", "internal/awscall", "internal/confirm",
-			"internal/karpenter", "internal/kube", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/eviction", "apply/input",
+			"apply/order", "apply/quorum", "condition", "diff", "internal/awscall", "internal/confirm", "internal/karpenter",
+			"internal/kube", "internal/printable", "topology", "topology/groupstatus",
 		},
 		operationReason,
 	},
@@ -243,7 +243,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/drift": {
 		[]string{
 			"apply/backstop", "condition", "desired", "diff", "internal/confirm", "internal/durable", "internal/printable",
-			"sync/hosts/commitstatus", "sync/state", "topology",
+			"sync/hosts/commitstatus", "sync/state", "topology", "topology/groupstatus",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",
 	},
@@ -261,20 +261,20 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/planning": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "apply/disruption", "apply/groupstatus", "apply/input", "apply/order",
-			"apply/preflight", "apply/quorum", "apply/restore", "apply/rollout", "condition", "desired", "desired/channel",
-			"desired/kopsbin", "desired/rendering", "diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/confirm",
-			"internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/kube", "internal/kubeclient",
-			"internal/prices", "internal/printable", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
-			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
-			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "topology",
+			"actual", "actual/discovery", "actual/health", "apply/disruption", "apply/input", "apply/order", "apply/preflight",
+			"apply/quorum", "apply/restore", "apply/rollout", "condition", "desired", "desired/channel", "desired/kopsbin",
+			"desired/rendering", "diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/confirm", "internal/durable",
+			"internal/etcdbackup", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/prices",
+			"internal/printable", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift",
+			"sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records", "sync/reconcile/restoring",
+			"sync/reconcile/upgradepath", "topology", "topology/groupstatus",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
 	"sync/reconcile/records": {
 		[]string{
-			"actual/health", "apply/backstop", "apply/groupstatus", "apply/restore", "apply/rollout", "desired", "internal/awsapi",
-			"sync/reconcile/identity", "sync/state",
+			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi",
+			"sync/reconcile/identity", "sync/state", "topology/groupstatus",
 		},
 		"it stores records, and makes no decisions",
 	},
@@ -400,6 +400,7 @@ var importRules = map[string]importRule{
 			"actual", "apply", "apply/restore", "condition", "desired", "desired/kopsbin", "desired/rendering", "desired/templates",
 			"diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/cli", "internal/confirm", "internal/kopskeys",
 			"internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable", "sync/...", "topology",
+			"topology/groupstatus",
 		},
 		"it only handles flags, output and exit codes",
 	},
@@ -572,9 +573,10 @@ var importRules = map[string]importRule{
 
 // mayImportParent lists the only packages that may import a package above them in the directory tree, each with its reason.
 var mayImportParent = map[string]string{
-	"actual/discovery": "it reads the state that package actual defines, and actual does not import it",
-	"actual/health":    "it judges the observation that package actual defines, and actual does not import it",
-	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
+	"actual/discovery":     "it reads the state that package actual defines, and actual does not import it",
+	"actual/health":        "it judges the observation that package actual defines, and actual does not import it",
+	"topology/groupstatus": "it describes the groups that package topology defines, and topology does not import it",
+	"diff/render":          "it formats the plans that package diff defines, and diff does not import it",
 }
 
 // libraryRules restrict which packages may import a third-party library.
@@ -638,4 +640,4 @@ var libraryRules = []struct {
 }
 
 // stdlibOnly lists the packages that must not import any third-party library.
-var stdlibOnly = []string{"apply/groupstatus", "apply/quorum", "condition", "topology"}
+var stdlibOnly = []string{"apply/quorum", "condition", "topology", "topology/groupstatus"}

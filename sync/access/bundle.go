@@ -67,7 +67,10 @@ func (x Inspector) collectTopology(ctx context.Context, cluster desired.Cluster,
 	collected.Observed = planned.State.Topology
 	collected.Instances = planned.State.Instances
 	collected.Bindings = planned.State.Bindings
-	collected.Marks = planned.State.Facts.Marks
+	collected.Marks = map[topology.Ref]topology.Tags{}
+	for ref, marks := range planned.State.Facts.Marks {
+		collected.Marks[ref] = marks.Tags()
+	}
 
 	versionFile := topology.StoreFile{Path: topology.KopsVersionFile}
 	version, _ := topology.Find[topology.StoreFile](planned.Comparison.Want, versionFile.Ref())

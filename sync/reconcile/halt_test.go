@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // These manifests change the image of the same cluster. newerImage results in template version 2, and newestImage in version 3.
@@ -62,9 +63,9 @@ func (n *scenario) isHalted() bool {
 }
 
 // groupMarks returns the marker tags of rollouts and repairs that the last reconcile saw on Auto Scaling groups.
-func (n *scenario) groupMarks() map[topology.Ref]topology.Tags {
+func (n *scenario) groupMarks() map[topology.Ref]groupstatus.Marks {
 	marks := maps.Clone(n.last.Planned.State.Facts.Marks)
-	maps.DeleteFunc(marks, func(ref topology.Ref, _ topology.Tags) bool { return ref.Kind != topology.KindAutoScalingGroup })
+	maps.DeleteFunc(marks, func(ref topology.Ref, _ groupstatus.Marks) bool { return ref.Kind != topology.KindAutoScalingGroup })
 	return marks
 }
 

@@ -35,7 +35,7 @@ func (n *scenario) wantFullGroup(replaced int) {
 		n.Errorf("%d of the first workers were replaced, want %d", got, replaced)
 	}
 	for group, marks := range n.groupMarks() {
-		if marks[topology.TagSwap] != "" {
+		if marks.Other[topology.TagSwap] != "" {
 			n.Errorf("%s still has the tag %s", group, topology.TagSwap)
 		}
 	}

@@ -24,7 +24,7 @@ import (
 func (n *scenario) wantAtRest() {
 	n.Helper()
 	for _, name := range allGroups {
-		if g := discovery.GroupOf(n.group(name)); g.Version != topology.LatestVersion || len(g.Marks) > 0 {
+		if g := discovery.GroupOf(n.group(name)); g.Version != topology.LatestVersion || g.Marks.IsSet() {
 			n.Errorf("%s launches version %s and has the tags %v, want $Latest and none", name, g.Version, g.Marks)
 		}
 	}
@@ -165,7 +165,7 @@ func TestAFixThatComesBeforeTheRollbackEndsTheHalt(t *testing.T) {
 		n := newScenario(t, small)
 		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(strings.Replace(small, "t3.medium\n  minSize: 3", "c5.large\n  minSize: 3", 1), "a type that fails")
-		n.until("it halts", time.Hour, func() bool { return topology.ParseMarks(discovery.GroupOf(n.group(workers)).Marks).Halt.IsSet() })
+		n.until("it halts", time.Hour, func() bool { return discovery.GroupOf(n.group(workers)).Marks.IsHalted })
 		n.commitManifest(small, "revert")
 		n.until("the revert is applied", time.Hour, n.isApplied)
 		n.wantAtRest()

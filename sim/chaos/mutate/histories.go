@@ -189,14 +189,14 @@ var backstopPromises = []promise{
 		needs: `autoscaler.*no-boot=(nodes|workers)`,
 		edits: []edit{
 			runAfter("apply/backstop/replacements.go", "IsCanarySpent(in input.Cluster, group topology.Ref) bool {", "return false"),
-			runAfter("apply/groupstatus/trial.go", "advance(seen Observation, now time.Time) Trial {", "return Trial{}"),
+			runAfter("topology/groupstatus/trial.go", "advance(seen Observation, now time.Time) Trial {", "return Trial{}"),
 		},
 	},
 	{
 		name:  "the time limit belongs to the template",
 		rule:  "halt",
 		needs: `recycled`,
-		edits: []edit{runAfter("apply/groupstatus/trial.go", "ReadySince(launched time.Time) time.Time {", "return launched")},
+		edits: []edit{runAfter("topology/groupstatus/trial.go", "ReadySince(launched time.Time) time.Time {", "return launched")},
 	},
 	{
 		name:  "progress has a deadline",

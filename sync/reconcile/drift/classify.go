@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Input is a plan with every difference, and the data that it was computed from.
@@ -17,9 +18,9 @@ type Input struct {
 	Have    topology.Topology
 	IDs     topology.Bindings
 	Plan    diff.Plan
-	// Capacities has the desired capacity of each Auto Scaling group, and Marks has the tags of its rollout.
+	// Capacities has the desired capacity of each Auto Scaling group, and Marks has the record of its rollout.
 	Capacities map[topology.Ref]int
-	Marks      map[topology.Ref]topology.Tags
+	Marks      map[topology.Ref]groupstatus.Marks
 	// Replan computes the plan again, leaving the given parts as they are in AWS. A part is a field of a resource, or several
 	// related fields that count as one.
 	Replan func(asFound map[topology.Ref][]string) diff.Plan
@@ -63,14 +64,13 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 }
 
 // isRolling reports whether a rollout is in progress. It lasts until its last new node is validated, or until it halts.
-func isRolling(plan diff.Plan, tags map[topology.Ref]topology.Tags) bool {
+func isRolling(plan diff.Plan, groups map[topology.Ref]groupstatus.Marks) bool {
 	hasBegun := false
-	for _, groupTags := range tags {
-		marks := topology.ParseMarks(groupTags)
-		if marks.Halt.IsSet() {
+	for _, marks := range groups {
+		if marks.IsHalted {
 			return false
 		}
-		hasBegun = hasBegun || marks.RolledFrom.IsSet()
+		hasBegun = hasBegun || marks.IsRolling
 	}
 	return hasBegun || slices.ContainsFunc(plan.Changes, func(change diff.Change) bool { return change.Effect == diff.Roll })
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func missingRule(protocol string, from, to int) diff.Change {
@@ -15,7 +16,7 @@ func missingRule(protocol string, from, to int) diff.Change {
 }
 
 func TestWhichCorrectionsCountTowardsTheLimit(t *testing.T) {
-	mark := topology.WayBack{Version: "1", At: noon}.String()
+	mark := groupstatus.WayBack{Version: "1", At: noon}.String()
 	var atRest topology.Tags
 	rolling := topology.Tags{topology.TagRolledFrom: mark}
 	halted := topology.Tags{topology.TagRolledFrom: mark, topology.TagHalted: mark}
@@ -86,7 +87,7 @@ func TestWhichCorrectionsCountTowardsTheLimit(t *testing.T) {
 			for _, tags := range test.checks {
 				now = now.Add(5 * time.Minute)
 				in := driftInput(desired.Cluster{}, planOf(test.drift), now)
-				in.Marks = map[topology.Ref]topology.Tags{workerGroup.Ref(): tags}
+				in.Marks = map[topology.Ref]groupstatus.Marks{workerGroup.Ref(): groupstatus.ParseMarks(tags)}
 
 				_, report, err := tracker.Evaluate(t.Context(), in)
 				if err != nil {

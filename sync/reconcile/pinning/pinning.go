@@ -32,7 +32,7 @@ type Input struct {
 // Decide returns the image of each group with a launch template, in the order of the manifests.
 func Decide(ctx context.Context, in Input) (Images, error) {
 	// A rollout of these manifests keeps the image that it started with.
-	isRollingOut := in.Accepted.SpecDigest == in.Cluster.SpecDigest && isRolling(in.Cluster, in.Observed)
+	isRollingOut := in.Accepted.SpecDigest == in.Cluster.SpecDigest && isRollingOrHalted(in.Cluster, in.Observed)
 
 	pinner := imagePinner{
 		state:     in.Observed,
@@ -69,12 +69,11 @@ func HasImage(observed actual.State, group topology.AutoScalingGroup) bool {
 	return pinner.amiExists(pinner.templateAMI(group.LaunchTemplate))
 }
 
-// isRolling reports whether any group has a rollout that is in progress or halted. That of a held group is not in progress.
-func isRolling(cluster desired.Cluster, observed actual.State) bool {
-	for group, tags := range observed.Facts.Marks {
-		marks := topology.ParseMarks(tags)
-		inProgress := marks.RolledFrom.IsSet() && !cluster.Rolling[group].Held
-		if inProgress || marks.Halt.IsSet() {
+// isRollingOrHalted reports whether any group has a rollout that is in progress or halted. That of a held group is not in progress.
+func isRollingOrHalted(cluster desired.Cluster, observed actual.State) bool {
+	for group, marks := range observed.Facts.Marks {
+		inProgress := marks.IsRolling && !cluster.Rolling[group].Held
+		if inProgress || marks.IsHalted {
 			return true
 		}
 	}

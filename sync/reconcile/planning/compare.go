@@ -194,8 +194,8 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 // findGroupsInRollout returns [diff.Policy.InRollout].
 func findGroupsInRollout(state actual.State) map[topology.Ref]bool {
 	groups := map[topology.Ref]bool{}
-	for group := range state.Facts.Marks {
-		groups[group] = state.IsInRollout(group)
+	for group, marks := range state.Facts.Marks {
+		groups[group] = marks.RolledFrom.IsSet()
 	}
 	return groups
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
@@ -16,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // newLedger creates the ledger that collects the confirmation requests of one plan. A request stands for a risky action, which a
@@ -93,17 +93,19 @@ func (p Planned) UnusedConfirmations() condition.Condition {
 // reviewHalts finds the rollouts that halted after a health failure and may now resume, because the manifests fix them or a retry
 // is confirmed. It adds a retry request to the ledger for each halt without a fix.
 func (d *draft) reviewHalts() {
-	d.endedHalts = map[topology.Ref]topology.Halt{}
+	d.endedHalts = map[topology.Ref]groupstatus.Halt{}
 	if !d.Compared {
 		return
 	}
 
 	in := d.Input(d.manifests)
 	for _, group := range slices.SortedFunc(maps.Keys(d.State.Facts.Marks), topology.CompareRefs) {
-		halt := topology.ParseMarks(d.State.Facts.Marks[group]).Halt
-		if !halt.IsSet() {
+		marks := d.State.Facts.Marks[group]
+		if !marks.IsHalted {
 			continue
 		}
+
+		halt := marks.Halt
 		if rollout.HasFix(in, group, halt) {
 			d.endedHalts[group] = halt
 			continue
@@ -148,8 +150,8 @@ func (d *draft) offerDeadNodeReplacements() {
 // reviewStoppedWork adds a request to the ledger for an attempt without its record, for each step that has reached a limit,
 // and for a scale-down of workers that has halted because their pods may have nowhere to run.
 func (d *draft) reviewStoppedWork(ctx context.Context, store records.Store) {
-	hasAttempt := slices.ContainsFunc(slices.Collect(maps.Values(d.State.Facts.Marks)), func(tags topology.Tags) bool {
-		return tags[topology.TagRolledFrom] != ""
+	hasAttempt := slices.ContainsFunc(slices.Collect(maps.Values(d.State.Facts.Marks)), func(marks groupstatus.Marks) bool {
+		return marks.RolledFrom.IsSet()
 	})
 	if d.Plan.Empty() && !hasAttempt {
 		return

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // blockedUnlessDamaged is a Kubernetes in which a budget blocks the drain of each group, unless the instance i-1 is damaged.
@@ -56,8 +57,8 @@ func TestABudgetIsABlockerOnlyIfTheRolloutWouldWaitForIt(t *testing.T) {
 			planned.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{group.Ref(): {ForceAfter: tc.forceAfter}}
 			planned.nodes.ByInstance = map[string]kube.Node{instance.ID: {Name: "node-1"}}
 			if tc.rolledFrom != "" {
-				mark := topology.WayBack{Version: tc.rolledFrom}
-				planned.State.Facts.Marks = map[topology.Ref]topology.Tags{group.Ref(): {topology.TagRolledFrom: mark.String()}}
+				mark := groupstatus.WayBack{Version: tc.rolledFrom}
+				planned.State.Facts.Marks = map[topology.Ref]groupstatus.Marks{group.Ref(): groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: mark.String()})}
 			}
 
 			planned.rehearseDrains(t.Context(), blockedUnlessDamaged{})

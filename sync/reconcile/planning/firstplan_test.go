@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // newFirstPlan returns the plan for a cluster whose only group has an outdated instance and follows the given template version.
@@ -39,7 +40,7 @@ func TestFirstPlanConfirmationSurvivesAutoscaling(t *testing.T) {
 func TestOnlyAClusterThatWasNeverAppliedHasAFirstPlan(t *testing.T) {
 	saved, tagged := newFirstPlan(t, "", "i-1"), newFirstPlan(t, "", "i-1")
 	saved.Accepted.Digest = "c0ffee"
-	tagged.State.Facts.Marks = map[topology.Ref]topology.Tags{{Kind: topology.KindSecurityGroup, Name: "nodes"}: {topology.TagApplied: "true"}}
+	tagged.State.Facts.Marks = map[topology.Ref]groupstatus.Marks{{Kind: topology.KindSecurityGroup, Name: "nodes"}: groupstatus.ParseMarks(topology.Tags{topology.TagApplied: "true"})}
 	if reviewFirstPlan(saved) != nil || reviewFirstPlan(tagged) != nil {
 		t.Error("a cluster that was already applied requires a first-plan confirmation, want none")
 	}

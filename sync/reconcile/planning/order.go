@@ -22,7 +22,7 @@ func (p Planner) orderSteps(ctx context.Context, planned *draft) {
 	}
 	for _, change := range planned.Plan.Changes {
 		group := statuses[change.Ref]
-		group.RolloutInProgress = topology.ParseMarks(planned.State.Facts.Marks[change.Ref]).RolledFrom.IsSet()
+		group.RolloutInProgress = planned.State.Facts.Marks[change.Ref].RolledFrom.IsSet()
 		hasSurge := planned.State.CountSurge(change.Ref) > 0
 		group.Leaving = group.Leaving || hasSurge || slices.ContainsFunc(change.Old, isLeaving)
 		statuses[change.Ref] = group

@@ -5,7 +5,6 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/restore"
@@ -19,6 +18,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Planned is a plan, with the desired and the observed state that it was computed from.
@@ -74,13 +74,13 @@ type Planned struct {
 	// Overridden are the preflight failures that a user has chosen to ignore, with quorate.dev/confirm.
 	Overridden []string
 
-	inventory   diff.Inventory                 // the resources that the cluster is proven to own
-	orderedBy   order.Status                   // the group statuses that Steps is sorted by
-	incomplete  bool                           // AWS omitted something, or Kubernetes did not respond
-	stranded    condition.Condition            // the volumes or workloads that would be left without a node, until that is confirmed
-	strandsPods bool                           // that is confirmed for workloads
-	endedHalts  map[topology.Ref]topology.Halt // the halted rollouts that may resume, by group
-	lost        groupstatus.ByGroup            // the attempts that stay halted for the loss of their record
+	inventory   diff.Inventory                    // the resources that the cluster is proven to own
+	orderedBy   order.Status                      // the group statuses that Steps is sorted by
+	incomplete  bool                              // AWS omitted something, or Kubernetes did not respond
+	stranded    condition.Condition               // the volumes or workloads that would be left without a node, until that is confirmed
+	strandsPods bool                              // that is confirmed for workloads
+	endedHalts  map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
+	lost        groupstatus.ByGroup               // the attempts that stay halted for the loss of their record
 
 	replacesDeadNode bool // a control-plane node is replaced now, although the quorum gate is closed
 }
@@ -152,8 +152,8 @@ func (p Planned) StaleRead() condition.Condition {
 
 // HasAppliedTag reports whether AWS has the tag with which a service records that it has fully applied the cluster.
 func HasAppliedTag(observed actual.State) bool {
-	for _, tags := range observed.Facts.Marks {
-		if tags[topology.TagApplied] != "" {
+	for _, marks := range observed.Facts.Marks {
+		if marks.Other[topology.TagApplied] != "" {
 			return true
 		}
 	}

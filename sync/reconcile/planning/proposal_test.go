@@ -8,13 +8,14 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestWhatAMergeReleases(t *testing.T) {
 	workers := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker}
 	hold := func(d *draft) { d.Plan.Held = map[topology.Ref][]diff.OldInstance{workers.Ref(): {{}}} }
 	halt := func(d *draft) {
-		d.Confirmations.Add(input.RetryHalt(d.Confirmations.Scope, workers.Ref(), topology.Halt{}))
+		d.Confirmations.Add(input.RetryHalt(d.Confirmations.Scope, workers.Ref(), groupstatus.Halt{}))
 	}
 	confirm := func(d *draft) { d.manifests.Policy.Confirm = []string{"now-0123456789ab"} }
 

@@ -83,7 +83,7 @@ func mayUpgradeAPIServers(planned Planned) bool {
 		}
 
 		// A rollout that has begun has recorded whether it can be undone.
-		begun := topology.ParseMarks(planned.State.Facts.Marks[change.Ref]).RolledFrom
+		begun := planned.State.Facts.Marks[change.Ref].RolledFrom
 		isReversible := begun.IsSet() && !begun.Irreversible
 		return !isReversible && slices.ContainsFunc(change.Old, isUnknown)
 	})

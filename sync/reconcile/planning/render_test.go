@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestTheHeadlineTellsAnUnfinishedCreationFromNewGroups(t *testing.T) {
@@ -23,7 +24,7 @@ func TestTheHeadlineTellsAnUnfinishedCreationFromNewGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	appliedTag := map[topology.Ref]topology.Tags{{Kind: topology.KindSecurityGroup}: {topology.TagApplied: "true"}}
+	appliedTag := map[topology.Ref]groupstatus.Marks{{Kind: topology.KindSecurityGroup}: {Other: topology.Tags{topology.TagApplied: "true"}}}
 
 	const addsGroups = "add 3 groups (1 node each)"
 	for name, c := range map[string]struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // OnlyReverts reports whether the plan does nothing but undo an unfinished rollout.
@@ -70,7 +71,7 @@ func (p Planned) revertGroups() Planned {
 
 	// Any other fix ends a halt only when it may be applied.
 	part.endedHalts = maps.Clone(p.endedHalts)
-	maps.DeleteFunc(part.endedHalts, func(group topology.Ref, _ topology.Halt) bool { return p.findRevertedVersion(group) == "" })
+	maps.DeleteFunc(part.endedHalts, func(group topology.Ref, _ groupstatus.Halt) bool { return p.findRevertedVersion(group) == "" })
 	return part
 }
 

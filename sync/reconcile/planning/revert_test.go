@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A halfRolled is a group that has one instance of version 1, which is good, and one of version 2.
@@ -33,11 +34,11 @@ func (r halfRolled) plan(t *testing.T) Planned {
 	}
 
 	ref := r.have.Ref()
-	mark := topology.WayBack{At: time.Now(), Version: r.from}
+	mark := groupstatus.WayBack{At: time.Now(), Version: r.from}
 	p := Planned{Drift: &r.report}
 	p.Cluster.Topology = build(r.want)
 	p.State.Topology = build(r.have)
-	p.State.Facts.Marks = map[topology.Ref]topology.Tags{ref: {topology.TagRolledFrom: mark.String()}}
+	p.State.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: mark.String()})}
 	p.State.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{
 		template.Ref(): {"1": {Digest: "good"}, "2": {Digest: "bad"}},
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
@@ -216,8 +217,8 @@ func TestADetachedWorkerMayStayOnlyIfItCanReturn(t *testing.T) {
 
 			var planned Planned
 			if tc.inRollout {
-				from := topology.WayBack{At: noon, Version: "1"}
-				planned.State.Facts.Marks = map[topology.Ref]topology.Tags{group.Ref(): {topology.TagRolledFrom: from.String()}}
+				from := groupstatus.WayBack{At: noon, Version: "1"}
+				planned.State.Facts.Marks = map[topology.Ref]groupstatus.Marks{group.Ref(): groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: from.String()})}
 			}
 
 			stage := describeStage(planned, order.Step{Change: change}, group)

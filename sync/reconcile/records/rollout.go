@@ -10,9 +10,9 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/backstop"
-	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Rollout holds the record of a cluster's latest rollout, the statuses of its groups and its backstops. They share one document.

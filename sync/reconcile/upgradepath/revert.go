@@ -69,7 +69,7 @@ func isNewerMinor(version, than string) bool {
 // lastOldVersionLaunch returns the time up to which the group is known to have launched only the older version, or the zero time.
 // It assumes that all current instances run the older version.
 func lastOldVersionLaunch(group topology.Ref, state actual.State) time.Time {
-	limit := topology.ParseMarks(state.Facts.Marks[group]).RolledFrom.At
+	limit := state.Facts.Marks[group].RolledFrom.At
 	for _, instance := range state.Instances {
 		if launched := instance.Launched.Add(launchSkew); instance.Group == group && launched.After(limit) {
 			limit = launched

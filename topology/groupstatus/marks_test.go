@@ -1,4 +1,4 @@
-package topology
+package groupstatus
 
 import (
 	"strings"
@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/topology"
 )
 
 var now = time.Date(2026, 11, 21, 4, 0, 0, 0, time.UTC)
@@ -16,6 +18,8 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 	addons := strings.Repeat("ffff,", 13) + "ffff"
 
 	marks := Marks{
+		IsHalted: true,
+		Other:    topology.Tags{topology.TagLimits: at},
 		Halt: Halt{
 			At:           now,
 			Version:      "10000",
@@ -44,9 +48,9 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 		Terminated: Termination{At: now, Instance: "i-1", Count: 3, Digest: "d1"},
 		Unhealthy:  Sighting{At: now, Instance: "i-2", Inconclusive: true},
 		Round:      Round{At: now},
-		TagKeys:    MarkTags,
+		TagKeys:    topology.MarkTags,
 	}
-	stored := Tags{
+	stored := topology.Tags{
 		"quorate.dev/halted": at + " for=0123456789ab addons=" + addons + " instance=i-0123456789abcdef0 version=10000" +
 			" image=ami-0123456789abcdef0 count=3 refused=9999 spec=01234567 boot=89abcdef irreversible=true",
 		"quorate.dev/rolled-from": at + " for=d1 version=6 limit=1h0m0s accepted=7 copy=8 launch=l1 spec=s1 boot=b1" +
@@ -56,21 +60,15 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 		"quorate.dev/limits":    at,
 	}
 
-	written := Tags{
-		TagHalted:     marks.Halt.String(),
-		TagRolledFrom: marks.RolledFrom.String(),
-		TagTerminated: marks.Terminated.String(),
-		TagUnhealthy:  marks.Unhealthy.String(),
-		TagLimits:     marks.Round.String(),
-	}
+	written := marks.Tags()
 	if d := cmp.Diff(stored, written); d != "" {
 		t.Errorf("written tags (-want +got):\n%s", d)
 	}
-	if length := len(written[TagHalted]); length > 256 {
+	if length := len(written[topology.TagHalted]); length > 256 {
 		t.Errorf("the longest halt has %d characters, want at most 256", length)
 	}
 
-	stored[TagHalted] += " good=6 keep=true field=of-a-later-version"
+	stored[topology.TagHalted] += " good=6 keep=true field=of-a-later-version"
 	marks.Halt.LastGoodVersion = "6"
 	marks.Halt.KeepsNodes = true
 	if d := cmp.Diff(marks, ParseMarks(stored)); d != "" {

@@ -72,7 +72,7 @@ func (t Trial) advance(seen Observation, now time.Time) Trial {
 	t.Template = seen.Launches.Template
 	t.Boot = cmp.Or(seen.Launches.Boot, t.Boot)
 	t.Version = cmp.Or(seen.Version, t.Version)
-	if seen.EndedHalt.IsSet() && seen.EndedHalt.Digest == t.Template {
+	if seen.EndedHalt != (Halt{}) && seen.EndedHalt.Digest == t.Template {
 		t.RetriedAt = now
 	}
 

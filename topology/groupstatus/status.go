@@ -83,8 +83,8 @@ type Member struct {
 
 // An Observation is what one reconcile has seen of a group.
 type Observation struct {
-	// Tags are the marks on the group.
-	Tags topology.Tags
+	// Marks are those on the group.
+	Marks Marks
 	// Launches is the template that the group launches. Version is its number, or "" if the group could not be read.
 	Launches Revision
 	Version  string
@@ -98,7 +98,7 @@ type Observation struct {
 	CannotJoin, IsUnobserved bool
 
 	// EndedHalt is the halt that a commit or a confirmation ends in this reconcile, or zero.
-	EndedHalt topology.Halt
+	EndedHalt Halt
 	// IsRecordLost is set if the state store has no record of the cluster's rollouts.
 	IsRecordLost bool
 	// NeedsRecord is set while the group is in an attempt that is not reverted, fixed or confirmed.
@@ -108,26 +108,25 @@ type Observation struct {
 // Advance returns the status of a group after an observation. want is zero if the manifests are unknown.
 func Advance(previous Status, seen Observation, want Revision, now time.Time) Status {
 	next := previous
-	marks := topology.ParseMarks(seen.Tags)
 
 	// Without the record, nothing says what was healthy before the attempt, or what it has cost. Only the tags are left.
 	if seen.IsRecordLost {
-		next = Status{Tags: selectPublished(seen.Tags), LostAt: now}
+		next = Status{Tags: selectPublished(seen.Marks.Tags()), LostAt: now}
 	}
 
 	// kops deletes the tags, so they are published again, unless the operator has finished the attempt with kops.
-	if wasRolledWithKops(topology.ParseMarks(next.Tags), seen, want) {
+	if wasRolledWithKops(ParseMarks(next.Tags), seen, want) {
 		next.Tags = nil
 	}
 
 	// A halt for a failure needs its own confirmation, which covers the lost record too.
-	isPublished := len(next.ListUnpublished(seen.Tags)) == 0
-	if marks.Halt.IsSet() || (isPublished && !seen.NeedsRecord) {
+	isPublished := len(next.ListUnpublished(seen.Marks)) == 0
+	if seen.Marks.IsHalted || (isPublished && !seen.NeedsRecord) {
 		next.LostAt = time.Time{}
 	}
 
 	// A time limit belongs to a change. Another client's template only stops its clock.
-	inAttempt := marks.RolledFrom.IsSet()
+	inAttempt := seen.Marks.RolledFrom.IsSet()
 	continues := inAttempt && next.Trial.isLaunchedIn(seen)
 	if !continues && next.Trial.IsProving() && next.Interrupted == (Trial{}) {
 		next.Interrupted = next.Trial
@@ -136,7 +135,7 @@ func Advance(previous Status, seen Observation, want Revision, now time.Time) St
 
 	// Only a change to what is being tried, or the end of a halt, starts it again.
 	isSuperseded := want != Revision{} && !next.Interrupted.IsSameChange(want)
-	if isSuperseded || seen.EndedHalt.IsSet() {
+	if isSuperseded || seen.EndedHalt != (Halt{}) {
 		next.Interrupted = Trial{}
 	}
 
@@ -147,7 +146,7 @@ func Advance(previous Status, seen Observation, want Revision, now time.Time) St
 	case !continues && next.Interrupted.isLaunchedIn(seen):
 		next.Trial, next.Interrupted = next.Interrupted, Trial{}
 		next.Trial.WrittenAt = now
-	case !continues, seen.EndedHalt.IsSet():
+	case !continues, seen.EndedHalt != (Halt{}):
 		next.Trial = Trial{WrittenAt: now}
 	}
 

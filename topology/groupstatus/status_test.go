@@ -11,7 +11,7 @@ var (
 	noon    = time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC)
 	large   = Revision{Template: "large", Boot: "large"}
 	tagged  = Revision{Template: "large, with a tag", Boot: "large"}
-	rolling = topology.Tags{topology.TagRolledFrom: topology.WayBack{At: noon, Version: "1"}.String()}
+	rolling = topology.Tags{topology.TagRolledFrom: WayBack{At: noon, Version: "1"}.String()}
 )
 
 func TestWhatRestartsTheTimeLimit(t *testing.T) {
@@ -37,12 +37,12 @@ func TestWhatRestartsTheTimeLimit(t *testing.T) {
 			seen: Observation{Launches: tagged, IsRolledBack: true},
 		},
 		"so does the end of a halt": {
-			seen: Observation{Launches: large, EndedHalt: topology.Halt{At: noon}},
+			seen: Observation{Launches: large, EndedHalt: Halt{At: noon}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			previous := Status{Trial: Trial{Revision: large, Version: "2", WrittenAt: noon, Since: noon}}
-			tc.seen.Tags = rolling
+			tc.seen.Marks = ParseMarks(rolling)
 			tc.seen.Version = "3"
 			tc.seen.Members = []Member{{Template: tc.seen.Launches.Template, Launched: now}}
 
@@ -56,8 +56,8 @@ func TestWhatRestartsTheTimeLimit(t *testing.T) {
 }
 
 func TestWhichTagsArePublishedAgain(t *testing.T) {
-	halted := rolling.With(topology.Tags{topology.TagHalted: topology.Halt{At: noon}.String()})
-	contained := rolling.With(topology.Tags{topology.TagHalted: topology.Halt{At: noon, KeepsNodes: true}.String()})
+	halted := rolling.With(topology.Tags{topology.TagHalted: Halt{At: noon}.String()})
+	contained := rolling.With(topology.Tags{topology.TagHalted: Halt{At: noon, KeepsNodes: true}.String()})
 	later := noon.Add(time.Minute)
 	working := Member{Template: "large", Launched: later, Readiness: Ready}
 
@@ -68,7 +68,7 @@ func TestWhichTagsArePublishedAgain(t *testing.T) {
 	}{
 		"none while the group has them": {
 			saved: halted,
-			seen:  Observation{Tags: halted},
+			seen:  Observation{Marks: ParseMarks(halted)},
 		},
 		"both once kops has deleted them": {
 			saved: halted,
@@ -95,11 +95,11 @@ func TestWhichTagsArePublishedAgain(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			recovered := Advance(Status{}, Observation{Tags: tc.saved, IsRecordLost: true}, large, noon)
+			recovered := Advance(Status{}, Observation{Marks: ParseMarks(tc.saved), IsRecordLost: true}, large, noon)
 
 			next := Advance(recovered, tc.seen, large, later)
 
-			if got := next.ListUnpublished(tc.seen.Tags); len(got) != tc.want {
+			if got := next.ListUnpublished(tc.seen.Marks); len(got) != tc.want {
 				t.Errorf("ListUnpublished() = %v, want %d tags", got, tc.want)
 			}
 		})

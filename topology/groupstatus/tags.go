@@ -37,23 +37,31 @@ func (all ByGroup) WithTag(group topology.Ref, key, value string) ByGroup {
 }
 
 // AtRest returns what is left to know of a cluster that has nothing to do: the groups that still have marks, as held ones do.
-func (all ByGroup) AtRest(marks map[topology.Ref]topology.Tags) ByGroup {
+func (all ByGroup) AtRest(marks map[topology.Ref]Marks) ByGroup {
 	left := ByGroup{}
 	for group, status := range all {
-		if len(status.Tags) > 0 && len(marks[group]) > 0 {
+		if len(status.Tags) > 0 && marks[group].IsSet() {
 			left[group] = Status{Tags: status.Tags}
 		}
 	}
 	return left
 }
 
-// ListUnpublished returns the marks of the status that kops or an operator has deleted from a group with these tags.
-func (s Status) ListUnpublished(tags topology.Tags) map[string]fmt.Stringer {
-	saved := topology.ParseMarks(s.Tags)
-	found := topology.ParseMarks(tags)
+// RestoreHalt returns the marks that were found on a group, with the halt of the status if kops or an operator has deleted it. The
+// tag comes first, because a halt is written there even while the state store is down.
+func (s Status) RestoreHalt(found Marks) Marks {
+	if found.IsHalted {
+		return found
+	}
+	return found.WithHalt(ParseMarks(s.Tags).Halt)
+}
+
+// ListUnpublished returns the marks of the status that kops or an operator has deleted from a group with those that were found.
+func (s Status) ListUnpublished(found Marks) map[string]fmt.Stringer {
+	saved := ParseMarks(s.Tags)
 
 	missing := map[string]fmt.Stringer{}
-	if saved.Halt.IsSet() && !found.Halt.IsSet() {
+	if saved.IsHalted && !found.IsHalted {
 		missing[topology.TagHalted] = saved.Halt
 	}
 	if saved.RolledFrom.IsSet() && !found.RolledFrom.IsSet() {
@@ -66,8 +74,8 @@ func (s Status) ListUnpublished(tags topology.Tags) map[string]fmt.Stringer {
 }
 
 // wasRolledWithKops reports whether a group has lost the tag of its attempt, and its nodes show that it no longer needs the saved marks.
-func wasRolledWithKops(saved topology.Marks, seen Observation, want Revision) bool {
-	isWiped := saved.RolledFrom.IsSet() && !topology.ParseMarks(seen.Tags).RolledFrom.IsSet()
+func wasRolledWithKops(saved Marks, seen Observation, want Revision) bool {
+	isWiped := saved.RolledFrom.IsSet() && !seen.Marks.RolledFrom.IsSet()
 	if !isWiped || want == (Revision{}) {
 		return false
 	}
@@ -81,7 +89,7 @@ func wasRolledWithKops(saved topology.Marks, seen Observation, want Revision) bo
 	}
 
 	// A Ready node says nothing about a workload.
-	if saved.Halt.IsSet() && !saved.Halt.KeepsNodes {
+	if saved.IsHalted && !saved.Halt.KeepsNodes {
 		return proofs > 0
 	}
 	return proofs > 0 && proofs == len(seen.Members)
