@@ -144,3 +144,20 @@ func TestHasFix(t *testing.T) {
 		}
 	}
 }
+
+func TestARevertThatWasMarkedButNotWrittenEndsTheHalt(t *testing.T) {
+	ref := topology.AutoScalingGroup{Name: "a"}.Ref()
+	good := rendering{text: "good", instanceType: "m5.large"}
+	bad := rendering{text: "bad", instanceType: "m5.2xlarge"}
+
+	in := good.input(t, input.ModeFinishInFlight)
+	from := groupstatus.WayBack{At: time.Now(), Version: "1", Digest: good.template().Digest(), Manifests: hashManifests(in, ref)}
+	in.Topology = bad.input(t, input.ModeApply).Want
+	in.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: {RolledFrom: from}}
+	in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{good.template().Ref(): {"1": {Digest: from.Digest}}}
+
+	halt := Record{}.HaltMark(in, input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: in.MarksOf(ref)}, "i-1", "ami-1")
+	if !HasFix(in, ref, halt) {
+		t.Error("the revert does not end the halt")
+	}
+}
