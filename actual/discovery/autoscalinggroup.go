@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 type autoScalingGroupResponses struct {
@@ -118,12 +119,12 @@ func (o *discovery) formerTags(template string, onGroup topology.Tags) []string 
 
 // SurgeOf returns what a group has left of its surge. Size and Max are its sizes without that, also if it has none. Quorate raises the
 // maximum size for a surge, which does not count as drift.
-func SurgeOf(group asgtypes.AutoScalingGroup) topology.Surge {
-	recorded := topology.ParseSurge(GroupOf(group).Marks)
+func SurgeOf(group asgtypes.AutoScalingGroup) groupstatus.Surge {
+	recorded := GroupOf(group).Marks.Surge
 	desired := int(aws.ToInt32(group.DesiredCapacity))
 	remaining := recorded.Remaining(int(aws.ToInt32(group.MinSize)), desired)
 
-	return topology.Surge{
+	return groupstatus.Surge{
 		Size:  desired - remaining,
 		Count: remaining,
 		Max:   recorded.RestoredMax(int(aws.ToInt32(group.MaxSize))),

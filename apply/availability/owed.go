@@ -62,8 +62,9 @@ func (now Observation) countOwed(balancer Balancer, owed Owed) int {
 
 	wanted := 0
 	for ref, group := range now.Groups {
+		isAttached := slices.Contains(balancer.Groups, ref) || slices.Contains(group.Balancers, balancer.Ref)
 		mayTakeOver := isTakenOver && group.Role == topology.Worker
-		if healthy[ref] > 0 || slices.Contains(group.Balancers, balancer.Ref) || mayTakeOver {
+		if healthy[ref] > 0 || isAttached || mayTakeOver {
 			wanted += group.Wanted
 		}
 	}

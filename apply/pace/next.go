@@ -67,10 +67,10 @@ func (s groupState) startCanary() (start []string, surge int) {
 	return s.startReplacements(s.freeSlots(), 1), 0
 }
 
-// isCanaryInFlight reports whether a replacement has already started: an instance is terminating, draining or new, or the group
+// isCanaryInFlight reports whether a replacement has already started: an instance is draining or new, or the group
 // has yet to launch one. It is called only while no new instance is ready.
 func (s groupState) isCanaryInFlight() bool {
-	if s.terminating > 0 || s.members < s.Desired+s.Raised {
+	if s.members < s.Desired+s.Raised {
 		return true
 	}
 	return slices.ContainsFunc(s.Instances, func(inst Instance) bool {
