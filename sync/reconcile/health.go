@@ -60,7 +60,10 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 	if errors.Is(result.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster
 		intent.Changing = true
 	}
-	if downtime := plannedDowntime(result); downtime.IsSet() || result.Err == nil {
+
+	// A restore also ends while the manifests are invalid. Its record says so, and it must not excuse a later failure.
+	knowsDowntime := result.Err == nil || (intent.Downtime.Code == condition.CodeRestoreProgress && result.Planned.Restore.Loaded)
+	if downtime := plannedDowntime(result); downtime.IsSet() || knowsDowntime {
 		intent.Downtime = downtime
 	}
 
