@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -104,7 +105,7 @@ func (r runner) runStep(ctx context.Context, step order.Step, await func([]topol
 }
 
 // runPart runs one part of a step, unless the service is stopping. A part that has started is not canceled.
-func (r runner) runPart(ctx context.Context, out *Outcome, part func(context.Context) error) error {
+func (r runner) runPart(ctx context.Context, out *Outcome, part func(context.Context) error) (err error) {
 	if ctx.Err() != nil {
 		return condition.Wait(condition.Of(condition.ServiceStopping))
 	}
@@ -112,21 +113,16 @@ func (r runner) runPart(ctx context.Context, out *Outcome, part func(context.Con
 	ctx, cancel := detach(ctx)
 	defer cancel()
 
+	// Deferred, because a part that panics may have changed something too.
 	began := r.Now()
-	err := callWithRecover(ctx, part)
+	defer func() {
+		out.Began = cmp.Or(out.Began, began)
+		out.Took += r.Now().Sub(began)
+		if out.Acted {
+			r.Changed()
+		}
+	}()
 
-	if out.Began.IsZero() {
-		out.Began = began
-	}
-	out.Took += r.Now().Sub(began)
-	if out.Acted {
-		r.Changed()
-	}
-	return err
-}
-
-// callWithRecover calls part, and converts a panic to an error.
-func callWithRecover(ctx context.Context, part func(context.Context) error) (err error) {
 	defer condition.Recover(&err)
 	return part(ctx)
 }

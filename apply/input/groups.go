@@ -136,7 +136,7 @@ func (in Cluster) HasCanceledLaunch(group topology.Ref) bool {
 // askedCapacity returns the desired capacity that the rollout of a group needs, with its surge. It is zero outside a rollout.
 func (in Cluster) askedCapacity(group topology.Ref) int {
 	capacity := in.Limits.Groups[group].Capacity
-	if in.Facts.Marks[group].Surge.IsSet() && capacity > 0 && !in.HaltOf(group).IsSet() {
+	if in.Facts.Marks[group].Surge.Count > 0 && capacity > 0 && !in.HaltOf(group).IsSet() {
 		return capacity + 1
 	}
 	return capacity

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/disruption"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // RaiseSurge gives a group count instances beyond its size, by a higher desired capacity. kops detaches old instances instead. But Auto
@@ -28,8 +30,8 @@ func (r *Remover) RaiseSurge(ctx context.Context, group topology.AutoScalingGrou
 	surge := discovery.SurgeOf(live)
 	surge.Size = max(surge.Size, r.in.Limits.Groups[group.Ref()].Capacity)
 	surge.Count = max(surge.Count, count)
-	if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
-		return fmt.Errorf("record the surge: %w", err)
+	if err := r.recordSurge(ctx, live, surge); err != nil {
+		return err
 	}
 
 	desired := int32(surge.Size + surge.Count)
@@ -80,9 +82,9 @@ func (r *Remover) prepareToShrink(ctx context.Context, workers []*Worker) ([]*Wo
 
 	// The tag gets the size that an autoscaler has set meanwhile. Otherwise the termination would seem to undo its scale-up.
 	surge := discovery.SurgeOf(live)
-	if surge.IsSet() && surge != discovery.GroupOf(live).Marks.Surge {
-		if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
-			return nil, fmt.Errorf("record the surge: %w", err)
+	if surge.Count > 0 {
+		if err := r.recordSurge(ctx, live, surge); err != nil {
+			return nil, err
 		}
 	}
 	if !workers[0].Surplus {
@@ -93,7 +95,8 @@ func (r *Remover) prepareToShrink(ctx context.Context, workers []*Worker) ([]*Wo
 		return nil, err
 	}
 
-	want, _ := topology.Find[topology.AutoScalingGroup](r.in.Want, group.Ref())
+	// In a pause, the desired state is what AWS has. A drain that finishes then must still lower the capacity.
+	want, _ := r.in.Plan.Change(group.Ref()).Want.(topology.AutoScalingGroup)
 	desired := int(aws.ToInt32(live.DesiredCapacity))
 	workers = workers[:max(0, min(len(workers), desired-want.Max))]
 
@@ -102,6 +105,38 @@ func (r *Remover) prepareToShrink(ctx context.Context, workers []*Worker) ([]*Wo
 		return workers, r.resize(ctx, group, groupSizes{minSize: &remaining})
 	}
 	return workers, nil
+}
+
+// recordUsedSurge lowers the count in a group's tag after terminations have lowered its desired capacity. Otherwise the next node that
+// an autoscaler adds would be taken for a surge, and free an old one too many.
+func (r *Remover) recordUsedSurge(ctx context.Context, name string) error {
+	live, err := r.groups.Describe(ctx, topology.AutoScalingGroup{Name: name})
+	if err != nil {
+		return fmt.Errorf("read the group's sizes: %w", err)
+	}
+
+	if !discovery.GroupOf(live).Marks.Surge.IsSet() {
+		return nil
+	}
+	return r.recordSurge(ctx, live, discovery.SurgeOf(live))
+}
+
+// recordSurge writes the tag of a group. A maximum size that the new tag would not explain is lowered first, or it would stay.
+func (r *Remover) recordSurge(ctx context.Context, live asgtypes.AutoScalingGroup, surge groupstatus.Surge) error {
+	group := topology.AutoScalingGroup{Name: aws.ToString(live.AutoScalingGroupName)}
+	if maxSize := int32(max(surge.Max, surge.Size+surge.Count)); maxSize < aws.ToInt32(live.MaxSize) {
+		if err := r.resize(ctx, group, groupSizes{maxSize: &maxSize}); err != nil {
+			return err
+		}
+	}
+
+	if surge == discovery.GroupOf(live).Marks.Surge {
+		return nil
+	}
+	if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
+		return fmt.Errorf("record the surge: %w", err)
+	}
+	return nil
 }
 
 // resize sets sizes that take no instance away.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -175,7 +176,7 @@ func (r *Remover) terminateWorkers(ctx context.Context, workers []*Worker) error
 		return err
 	}
 
-	return r.forEachWorker(ctx, Terminate, workers, func(ctx context.Context, w *Worker) (err error) {
+	err = r.forEachWorker(ctx, Terminate, workers, func(ctx context.Context, w *Worker) (err error) {
 		if w.Group.IsZero() {
 			err = r.aws.terminateInEC2(ctx, w.ID)
 		} else {
@@ -185,6 +186,10 @@ func (r *Remover) terminateWorkers(ctx context.Context, workers []*Worker) error
 		w.Terminated = err == nil
 		return err
 	})
+	if len(lowering) == 0 {
+		return err
+	}
+	return errors.Join(err, r.recordUsedSurge(ctx, lowering[0].Group.Name))
 }
 
 func isDenied(err error) bool { return awscall.Code(err) == "AccessDenied" }

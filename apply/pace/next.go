@@ -40,8 +40,8 @@ func Next(group Group) Batch {
 		batch.Start, batch.Surge = state.startCanary()
 	}
 
-	isIdle := len(batch.Start)+len(batch.Continue)+batch.Surge == 0
-	if isIdle && !batch.Wait.IsSet() {
+	doesNothing := len(batch.Start)+len(batch.Continue)+batch.Surge == 0
+	if doesNothing && !batch.Wait.IsSet() {
 		batch.Wait = state.waitReason()
 	}
 	return batch
@@ -78,9 +78,14 @@ func (s groupState) isCanaryInFlight() bool {
 	})
 }
 
-// freeSlots returns how many more instances may become unavailable now.
+// freeSlots returns how many more instances may become unavailable now. As in kops, no more than maxSurge plus maxUnavailable are
+// drained at once, even if the group has nodes to spare.
 func (s groupState) freeSlots() int {
-	return max(0, s.available-(s.Desired-s.maxUnavailable))
+	batchSize := s.maxSurge + s.maxUnavailable
+	for _, inst := range s.old {
+		batchSize -= boolToInt(inst.Draining && inst.Ready && !inst.Empty && !inst.Deregistering)
+	}
+	return max(0, min(batchSize, s.available-(s.Desired-s.maxUnavailable)))
 }
 
 // maxPostponedBatches limits the drains that are postponed. If that many nodes are blocked, the cause is probably on all of them, and

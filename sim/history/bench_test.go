@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"strings"
@@ -10,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-var measuredSizes = flag.String("sizes", "", "run TestMeasureLargeClusters for these WORKERS:SURGE, separated by spaces")
+var measuredSizes = flag.String("sizes", "", "run TestMeasureLargeClusters for these WORKERS:SURGE[+ingress|+service], separated by spaces")
 
 // A measurement is the cost of replacing all workers of a [bigCluster].
 type measurement struct {
@@ -32,12 +33,13 @@ func TestMeasureLargeClusters(t *testing.T) {
 
 	isRelabeled := map[int]bool{}
 	for word := range strings.FieldsSeq(*measuredSizes) {
-		var size shape
-		if _, err := fmt.Sscanf(word, "%d:%d", &size.workers, &size.surge); err != nil {
+		numbers, balancer, _ := strings.Cut(word, "+")
+		size := shape{balancer: balancer}
+		if _, err := fmt.Sscanf(numbers, "%d:%d", &size.workers, &size.surge); err != nil {
 			t.Fatalf("%q is not WORKERS:SURGE: %v", word, err)
 		}
 
-		fmt.Printf("%d workers, maxSurge %d\n", size.workers, size.surge)
+		fmt.Printf("%d workers, maxSurge %d, load balancer: %s\n", size.workers, size.surge, cmp.Or(balancer, "none"))
 		quorate := measureRollout(t, size, (*bigCluster).rollWithQuorate)
 		fmt.Printf("  Quorate %s; the plan estimated %.1f min\n", quorate, quorate.estimate.Minutes())
 		kops := measureRollout(t, size, (*bigCluster).rollLikeKops)

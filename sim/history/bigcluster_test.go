@@ -47,6 +47,8 @@ type shape struct {
 	workers int
 	groups  []string
 	surge   int
+	// balancer is "ingress" for an attached target group, "service" for the load balancer of a Service, or empty.
+	balancer string
 }
 
 // A bigCluster has 30 pods on each worker, and a service that runs at its default intervals. The rules of histories are too slow for
@@ -127,8 +129,10 @@ func (b *bigCluster) launchWorkers() {
 	const standardVCPUs = "L-1216C47A"
 	b.region.SetQuotas(map[string]float64{standardVCPUs: 1e6})
 	b.observe(byWorld)
-	if *alwaysBalancers {
+	if *alwaysBalancers || b.shape.balancer == "ingress" {
 		b.addIngressBalancer()
+	}
+	if *alwaysBalancers || b.shape.balancer == "service" {
 		b.addServiceBalancer()
 	}
 

@@ -228,7 +228,7 @@ func TestAFrozenCommitDoesNotOverrideDrainAndTerminate(t *testing.T) {
 		n := newRecordedScenario(t, single)
 		bigger := withWorkerSpec(single, "rootVolumeSize: 200")
 		n.commitManifest(bigger, "surge")
-		n.until("the group is raised", time.Hour, func() bool { return *n.group(workers).DesiredCapacity == 2 })
+		n.until("the surge has launched", time.Hour, func() bool { return len(n.group(workers).Instances) == 2 })
 		n.commitManifest(withWorkerSpec(bigger, hold), "hold")
 		n.until("the hold is applied", time.Hour, n.isConverged)
 

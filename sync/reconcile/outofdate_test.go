@@ -30,8 +30,11 @@ func TestRolloutKeepsCapacitySetByAnAutoscaler(t *testing.T) {
 		o, proc, reconciles := newOperator(t, sim), &serviceProcess{region: sim.region}, 0
 		proc.converge(t, sim, sixLarge, "large", func(reconcile.Result) {
 			if reconciles++; reconciles == 3 {
-				_, err := o.AutoScaling.SetDesiredCapacity(t.Context(), &autoscaling.SetDesiredCapacityInput{AutoScalingGroupName: aws.String(workers), DesiredCapacity: aws.Int32(8)})
-				o.must(err)
+				// An autoscaler adds to the capacity that it sees, which includes the surge.
+				o.mustCall(o.AutoScaling.SetDesiredCapacity(t.Context(), &autoscaling.SetDesiredCapacityInput{
+					AutoScalingGroupName: aws.String(workers),
+					DesiredCapacity:      aws.Int32(*o.group(workers).DesiredCapacity + 2),
+				}))
 			}
 			planned, err := proc.planner(t, clusterOf(t, sixLarge)).Plan(t.Context(), clusterOf(t, sixLarge))
 			o.must(err)

@@ -93,8 +93,15 @@ func TestARestoreInAFreezeBringsBackTheMemberOfADeadZone(t *testing.T) {
 		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.Restore.Log.Last().Phase == restore.Finished })
 
 		n.sim.region.ZoneUp("us-east-1b")
-		n.until("nothing is left", time.Hour, n.isConverged)
+		n.until("only the freeze is left", time.Hour, func() bool { return strings.HasPrefix(n.last.Report.Reason(), "prod is frozen") })
 		n.wantRestored()
+
+		// The outage has unbalanced the workers' zones, so the surge has left one node too many. Its drain waits for the freeze.
+		n.frozen = false
+		n.until("nothing is left", time.Hour, n.isConverged)
+		if attached, _ := n.countWorkers(); attached != 3 {
+			t.Errorf("got %d workers, want 3", attached)
+		}
 	})
 }
 

@@ -22,6 +22,7 @@ func TestAnotherInstanceTypeEndsAnOutageOfTwoZones(t *testing.T) {
 
 		n.commitManifest(allGroupsLarge, "another type")
 		n.until("the cluster has recovered", 2*time.Hour, n.isConverged)
+		n.advanceMinute() // the last old worker has just left its termination hook
 
 		for _, instance := range n.sim.region.Instances() {
 			if instance.State == "running" && instance.Type != "m5.large" {

@@ -29,8 +29,8 @@ func parseSurge(value string) Surge {
 	return s
 }
 
-// IsSet reports whether the group has the tag.
-func (s Surge) IsSet() bool { return s.Count > 0 }
+// IsSet reports whether the group has the tag. Its count is zero once the rollout has used the surge up.
+func (s Surge) IsSet() bool { return s != Surge{} }
 
 // Remaining returns how much of a group's desired capacity is surge. Whoever lowers that capacity, or raises the minimum size, uses
 // up the surge first.

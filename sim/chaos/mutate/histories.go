@@ -19,7 +19,7 @@ type promise struct {
 
 // historyMutants returns a mutant for each promise about rollouts, repairs and notifications.
 func historyMutants() (all []mutant) {
-	for _, p := range slices.Concat(quorumPromises, rolloutPromises, backstopPromises, companyPromises, healthPromises, planPromises, labelPromises) {
+	for _, p := range slices.Concat(quorumPromises, workerGatePromises, rolloutPromises, backstopPromises, companyPromises, healthPromises, planPromises, labelPromises) {
 		all = append(all, mutant{
 			name:     "histories: " + p.name,
 			testArgs: append(test(historyPackage, "^TestSearch$"), "-seeds", "1000", "-rule", p.rule, "-matching", p.needs),
@@ -81,6 +81,67 @@ var quorumPromises = []promise{
 	},
 }
 
+const workerGate = "apply/availability/allow.go"
+
+// workerGatePromises has a mutant for each line of the gate. Where the pace follows the same rule, it is broken too.
+var workerGatePromises = []promise{
+	{
+		name:  "the worker gate keeps Ready nodes",
+		rule:  "max-unavailable",
+		needs: rollsWorkers,
+		edits: []edit{
+			runAfter(workerGate, "checkNodes() condition.Condition {", "return condition.Condition{}"),
+			runAfter("apply/pace/group.go", "state := groupState{Group: group, perZone: map[string]int{}}", "state.available++"),
+		},
+	},
+	{
+		name:  "the worker gate keeps the targets of a group",
+		rule:  "targets",
+		needs: `with=ingress.*(revert|rename|-target)`,
+		edits: []edit{runAfter(workerGate, "owed Owed) condition.Condition {", "if !balancer.IsOfService() { return condition.Condition{} }")},
+	},
+	{
+		name:  "the worker gate keeps the targets of a Service",
+		rule:  "targets",
+		needs: `with=service.*(revert|rename|-target)`,
+		edits: []edit{runAfter(workerGate, "needed := owes - r.Groups[r.group].MaxUnavailable", "if balancer.IsOfService() { needed = 0 }")},
+	},
+	{
+		name:  "the worker gate remembers what is owed",
+		rule:  "targets",
+		needs: `with=(ingress|service).*(revert|rename|-target)`,
+		edits: []edit{runAfter(workerGate, "request.leaves[id] = true", "owed = nil")},
+	},
+	{
+		name:  "the worker gate lets a target follow its pod",
+		rule:  "rest|false-alarm",
+		needs: `with=local-service.* ` + rollsWorkers,
+		edits: []edit{never(workerGate, "case isComplete && lost+draining == 1:")},
+	},
+	{
+		name:  "the worker gate waits until that target is back",
+		rule:  "targets",
+		needs: `with=local-service.* ` + rollsWorkers,
+		edits: []edit{runAfter(workerGate, "isComplete := left+lost >= owes", "isComplete = true")},
+	},
+	{
+		name:  "the worker gate keeps a Service's last target",
+		rule:  "targets",
+		needs: `with=local-service.* ` + rollsWorkers,
+		edits: []edit{never(workerGate, "case left == 0 && balancer.Pods > 1:")},
+	},
+	{
+		name:  "the worker gate keeps the zones balanced",
+		rule:  "scale-in",
+		needs: `with=zones.*(halve|scale-down)`,
+		edits: []edit{
+			runAfter(workerGate, "checkZones() condition.Condition {", "return condition.Condition{}"),
+			runAfter("apply/node/surge.go", "Protect(ctx context.Context, group string, instances []string) error {", "return nil"),
+			runAfter("apply/pace/surge.go", "perZone := maps.Clone(state.perZone)", "return ending[:max(0, min(spare, len(ending)))]"),
+		},
+	},
+}
+
 var rolloutPromises = []promise{
 	{
 		name:  "parallel drains share the waves of a workload",
@@ -89,22 +150,28 @@ var rolloutPromises = []promise{
 		edits: []edit{never("apply/eviction/waves.go", "if canWait && l.exceedsWave(pod, drain) {")},
 	},
 	{
-		name:  "a surge costs no healthy target",
-		rule:  "targets",
-		needs: `with=ingress.* ` + rollsWorkers,
-		edits: []edit{runAfter("apply/node/surge.go", "surge(ctx context.Context, workers []worker) error {", "return r.detach(ctx, workers)")},
-	},
-	{
 		name:  "a worker leaves its load balancers first",
 		rule:  "departure",
 		needs: `with=service.* ` + rollsWorkers,
-		edits: []edit{runAfter("apply/node/departure.go", "w worker) condition.Condition {", "return condition.Condition{}")},
+		edits: []edit{runAfter("apply/node/worker.go", "awaitDeparture() condition.Condition {", "w.Targets = nil")},
+	},
+	{
+		name:  "a worker's volumes detach first",
+		rule:  "volumes",
+		needs: `with=volumes.* ` + rollsWorkers,
+		edits: []edit{never("apply/node/worker.go", "if w.Node.Volumes > 0 {")},
+	},
+	{
+		name:  "only Quorate chooses which instance ends",
+		rule:  "scale-in",
+		needs: `with=fixed-size.*kops=update`,
+		edits: []edit{runAfter("apply/rollout/surge.go", "group topology.Ref) action.Decision {", "return action.Decision{}")},
 	},
 	{
 		name:  "the surge is protected from the autoscaler",
-		rule:  "room",
+		rule:  "room|min-size",
 		needs: rollsWorkers,
-		edits: []edit{runAfter("apply/node/surge.go", "protectSurges(ctx context.Context, stalled bool) error {", "return nil")},
+		edits: []edit{runAfter("apply/node/surge.go", "groups map[topology.Ref]bool) error {", "return nil")},
 	},
 	{
 		name:  "a node is drained",
@@ -113,22 +180,16 @@ var rolloutPromises = []promise{
 		edits: []edit{runAfter("internal/kubeclient/drain.go", "node kube.Node, options DrainOptions) (Progress, error) {", "return Progress{}, nil")},
 	},
 	{
-		name:  "maxUnavailable holds",
-		rule:  "max-unavailable",
-		needs: rollsWorkers,
-		edits: []edit{runAfter("apply/pace/next.go", "group.Settings.SurgeAndUnavailable(group.Desired)", "state.maxUnavailable++")},
-	},
-	{
 		name:  "maxSurge holds",
 		rule:  "max-surge",
 		needs: rollsWorkers,
-		edits: []edit{runAfter("apply/pace/next.go", "group.Settings.SurgeAndUnavailable(group.Desired)", "state.maxSurge++")},
+		edits: []edit{runAfter("apply/pace/group.go", "group.Settings.SurgeAndUnavailable(group.Desired)", "state.maxSurge++")},
 	},
 	{
 		name:  "a single node goes first",
 		rule:  "canary",
 		needs: `fast-roll.*=(nodes|workers)`,
-		edits: []edit{runAfter("apply/pace/next.go", "if s.mayDetachForCanary() {", "return s.detachForSurge(s.maxSurge, nil)")},
+		edits: []edit{runAfter("apply/pace/next.go", "startCanary() (start []string, surge int) {", "return nil, s.maxSurge")},
 	},
 	{
 		name:  "the control plane goes before the workers",
