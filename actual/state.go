@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // State is the observed state of a cluster in AWS. Its Topology is the graph of the resources that the cluster owns or uses.
@@ -58,9 +59,8 @@ type Facts struct {
 	// lists that hash.
 	IPsecAddonHash string
 
-	// Marks has the tags in which Quorate records the progress of applies, rollouts and repairs, by Auto Scaling group or
-	// security group.
-	Marks map[topology.Ref]topology.Tags
+	// Marks has what Quorate has recorded in tags about applies, rollouts and repairs, by Auto Scaling group or security group.
+	Marks map[topology.Ref]groupstatus.Marks
 	// NewerTag is set if a newer release wrote one of the cluster's tags, so that nothing may be changed. Without
 	// [discovery.Scope.HealthOnly], that is an error instead.
 	NewerTag condition.Condition
@@ -150,16 +150,11 @@ func (s State) InstancesOf(group topology.Ref) []topology.Instance {
 // CountSurge returns by how many instances a rollout has raised the desired capacity of a group.
 func (s State) CountSurge(ref topology.Ref) int {
 	group, _ := topology.Find[topology.AutoScalingGroup](s.Topology, ref)
-	return topology.ParseSurge(s.Facts.Marks[ref]).Remaining(group.Min, s.Facts.Desired[ref])
+	return s.Facts.Marks[ref].Surge.Remaining(group.Min, s.Facts.Desired[ref])
 }
 
 // SizeOf returns the desired capacity of a group without its surge.
 func (s State) SizeOf(group topology.Ref) int { return s.Facts.Desired[group] - s.CountSurge(group) }
-
-// IsInRollout reports whether the rollout of a group's launch template has begun and not ended.
-func (s State) IsInRollout(group topology.Ref) bool {
-	return topology.ParseMarks(s.Facts.Marks[group]).RolledFrom.IsSet()
-}
 
 // CountExtra returns how many instances a group has beyond its size because of Quorate. After kops update cluster has lowered the
 // desired capacity again, only their scale-in protection shows that.

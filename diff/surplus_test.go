@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestLowerMaxSizeListsInstancesToRemove(t *testing.T) {
@@ -109,7 +110,7 @@ func TestWhatIsLeftOfASurgeIsRemovedFromTheLargestZone(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			policy := Policy{Surges: map[topology.Ref]topology.Surge{workers.Ref(): {Size: 2, Count: 1}}}
+			policy := Policy{Surges: map[topology.Ref]groupstatus.Surge{workers.Ref(): {Size: 2, Count: 1}}}
 			cluster := newTopology(t, lt, workers)
 
 			var got []string

@@ -80,7 +80,7 @@ func (r *Remover) prepareToShrink(ctx context.Context, workers []*Worker) ([]*Wo
 
 	// The tag gets the size that an autoscaler has set meanwhile. Otherwise the termination would seem to undo its scale-up.
 	surge := discovery.SurgeOf(live)
-	if surge.IsSet() && surge != topology.ParseSurge(discovery.GroupOf(live).Marks) {
+	if surge.IsSet() && surge != discovery.GroupOf(live).Marks.Surge {
 		if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
 			return nil, fmt.Errorf("record the surge: %w", err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A rendering is the text of the manifests, with what planning makes of it for one control-plane group.
@@ -114,11 +115,11 @@ func TestHasFix(t *testing.T) {
 		}
 
 		attempt := failed.input(t, input.ModeApply)
-		from := topology.WayBack{At: time.Now(), Version: "1", Digest: failed.template().Digest(), Manifests: hashManifests(attempt, ref)}
-		group := input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: topology.Marks{RolledFrom: from}}
+		from := groupstatus.WayBack{At: time.Now(), Version: "1", Digest: failed.template().Digest(), Manifests: hashManifests(attempt, ref)}
+		group := input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: groupstatus.Marks{RolledFrom: from}}
 
 		in := next.input(t, input.ModeApply)
-		in.Facts.Marks = map[topology.Ref]topology.Tags{ref: {topology.TagRolledFrom: from.String()}}
+		in.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: from.String()})}
 		in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{good.template().Ref(): {
 			"1": {Content: good.template(), Digest: good.template().Digest()},
 			"2": {Content: failed.template(), Digest: failed.template().Digest()},
@@ -141,5 +142,22 @@ func TestHasFix(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestARevertThatWasMarkedButNotWrittenEndsTheHalt(t *testing.T) {
+	ref := topology.AutoScalingGroup{Name: "a"}.Ref()
+	good := rendering{text: "good", instanceType: "m5.large"}
+	bad := rendering{text: "bad", instanceType: "m5.2xlarge"}
+
+	in := good.input(t, input.ModeFinishInFlight)
+	from := groupstatus.WayBack{At: time.Now(), Version: "1", Digest: good.template().Digest(), Manifests: hashManifests(in, ref)}
+	in.Topology = bad.input(t, input.ModeApply).Want
+	in.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: {RolledFrom: from}}
+	in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{good.template().Ref(): {"1": {Digest: from.Digest}}}
+
+	halt := Record{}.HaltMark(in, input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: in.MarksOf(ref)}, "i-1", "ami-1")
+	if !HasFix(in, ref, halt) {
+		t.Error("the revert does not end the halt")
 	}
 }

@@ -46,7 +46,7 @@ func SettleSurge(in input.Cluster, group topology.AutoScalingGroup) (decision ac
 		decision = action.Do(action.Unprotect{Group: group.Name, Instances: protected})
 	}
 
-	if _, isTagged := in.Facts.Marks[ref][topology.TagSurge]; !isTagged || NeedsSurge(in, ref) {
+	if !in.Facts.Marks[ref].Surge.IsSet() || NeedsSurge(in, ref) {
 		return decision
 	}
 

@@ -280,7 +280,10 @@ func (c *cluster) recordLeavingTarget(taken *instance) {
 func (c *cluster) owed(b *balancer) int {
 	owed := b.mostHealthy
 	if b.followsPods {
-		owed = min(owed, appReplicas)
+		// Pods that share a node make one target.
+		pods := c.kube.readyPods()
+		nodes := slices.Compact(slices.Sorted(slices.Values(pods)))
+		owed = min(owed, len(nodes)+max(0, appReplicas-len(pods)))
 	}
 
 	for _, recent := range c.operator.recentCommits() {
@@ -335,8 +338,8 @@ func losesTargets(c *cluster, taken *instance) string {
 	return ""
 }
 
-// findCrowdedBalancer returns a load balancer whose targets follow pods, if those have ended up on too few nodes for the next one to
-// leave. Nothing spreads them again, so only ignore-health ends that wait.
+// findCrowdedBalancer returns a load balancer whose targets follow pods, if those have all ended up on one node. That node never
+// leaves, and nothing spreads them again, so only ignore-health ends that wait.
 func (c *cluster) findCrowdedBalancer() *balancer {
 	b := find(c.balancers, func(b *balancer) bool { return b.followsPods && !c.operator.head().ignores(b) })
 	if b == nil || time.Since(c.changedAt()) < progressDeadline/2 || c.workersAreDone() {
@@ -345,7 +348,7 @@ func (c *cluster) findCrowdedBalancer() *balancer {
 
 	pods := c.kube.readyPods()
 	nodes := slices.Compact(slices.Sorted(slices.Values(pods)))
-	if len(pods) < appReplicas || len(nodes) >= max(2, c.owed(b)) {
+	if len(pods) < appReplicas || len(nodes) > 1 {
 		return nil
 	}
 	return b

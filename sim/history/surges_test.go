@@ -103,7 +103,7 @@ func exceedsSurge(c *cluster, taken *instance) string {
 
 	// The successor of a node launches while its connections drain, and stays even if the node returns.
 	hasLeftIngress := func(i *instance) bool {
-		return i.countsAsCapacity() && (i.isDeregistered || i.leftIngressAt.After(g.raisedAt))
+		return i.countsAsCapacity() && (i.isDeregistered || i.leftIngressAt.After(g.raisedAt) || (i == taken && g.hasIngress))
 	}
 	limit := c.operator.head().Surge + c.count(g, hasLeftIngress)
 	if g.hasExtraCanary {

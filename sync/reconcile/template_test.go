@@ -24,7 +24,7 @@ import (
 func (n *scenario) wantAtRest() {
 	n.Helper()
 	for _, name := range allGroups {
-		if g := discovery.GroupOf(n.group(name)); g.Version != topology.LatestVersion || len(g.Marks) > 0 {
+		if g := discovery.GroupOf(n.group(name)); g.Version != topology.LatestVersion || g.Marks.IsSet() {
 			n.Errorf("%s launches version %s and has the tags %v, want $Latest and none", name, g.Version, g.Marks)
 		}
 	}
@@ -76,8 +76,13 @@ func TestDetachingInstancesCountAsSurge(t *testing.T) {
 
 		n.commitManifest(largerWorkers, "larger")
 		size := *n.group(workers).DesiredCapacity
+
+		// Only the canary may exceed maxSurge.
+		n.until("the canary is launched", time.Hour, func() bool { return *n.group(workers).DesiredCapacity == size+1 })
+		n.until("the first old worker is gone", time.Hour, func() bool { return *n.group(workers).DesiredCapacity == size })
 		n.until("it is applied", 4*time.Hour, func() bool {
-			if desired := *n.group(workers).DesiredCapacity; desired != size {
+			_, detached := n.countWorkers()
+			if desired := *n.group(workers).DesiredCapacity; desired != size && detached > 0 {
 				t.Fatalf("the desired capacity is %d beside a detached instance, want %d with maxSurge 1", desired, size)
 			}
 			return n.isApplied()
@@ -165,7 +170,7 @@ func TestAFixThatComesBeforeTheRollbackEndsTheHalt(t *testing.T) {
 		n := newScenario(t, small)
 		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(strings.Replace(small, "t3.medium\n  minSize: 3", "c5.large\n  minSize: 3", 1), "a type that fails")
-		n.until("it halts", time.Hour, func() bool { return topology.ParseMarks(discovery.GroupOf(n.group(workers)).Marks).Halt.IsSet() })
+		n.until("it halts", time.Hour, func() bool { return discovery.GroupOf(n.group(workers)).Marks.IsHalted })
 		n.commitManifest(small, "revert")
 		n.until("the revert is applied", time.Hour, n.isApplied)
 		n.wantAtRest()

@@ -1,4 +1,4 @@
-package topology
+package groupstatus
 
 import (
 	"testing"
@@ -7,9 +7,9 @@ import (
 
 func TestASurgeIsReadFromTheSizesOfItsGroup(t *testing.T) {
 	recorded := Surge{At: time.Date(2027, 1, 3, 9, 0, 0, 0, time.UTC), Size: 4, Count: 2, Max: 4}
-	surge := ParseSurge(Tags{TagSurge: recorded.String()})
+	surge := parseSurge(recorded.String())
 	if surge != recorded {
-		t.Fatalf("ParseSurge() = %v, want %v", surge, recorded)
+		t.Fatalf("parseSurge() = %v, want %v", surge, recorded)
 	}
 
 	for _, tc := range []struct {

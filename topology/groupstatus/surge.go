@@ -1,10 +1,10 @@
-package topology
+package groupstatus
 
 import (
 	"fmt"
 )
 
-// A Surge is the value of [TagSurge]: by how much a rollout has raised the sizes of a group. It is written before
+// A Surge is the value of [topology.TagSurge]: by how much a rollout has raised the sizes of a group. It is written before
 // the sizes, so it only sets limits. What the group has left of its surge follows from its desired capacity.
 type Surge struct {
 	// Size is the desired capacity without the surge, and Count the number of instances that were added to it.
@@ -20,10 +20,10 @@ func (s Surge) String() string {
 	return fmt.Sprintf(surgeFormat, s.Size, s.Count, s.Max)
 }
 
-// ParseSurge parses [TagSurge] among the tags of a group. It returns zero if the tag is missing or malformed.
-func ParseSurge(tags Tags) Surge {
+// parseSurge returns zero if the value is missing or malformed.
+func parseSurge(value string) Surge {
 	var s Surge
-	if _, err := fmt.Sscanf(tags[TagSurge], surgeFormat, &s.Size, &s.Count, &s.Max); err != nil {
+	if _, err := fmt.Sscanf(value, surgeFormat, &s.Size, &s.Count, &s.Max); err != nil {
 		return Surge{}
 	}
 	return s
