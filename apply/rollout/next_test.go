@@ -45,6 +45,7 @@ func paused(in *rollout.Input, _ *diff.Change)      { in.Paused.MessageID = cond
 func pausedNow(in *rollout.Input, _ *diff.Change)   { in.PauseCheck.MessageID = condition.Paused }
 func sameTemplate(_ *rollout.Input, c *diff.Change) { c.Fields = nil }
 func deleted(_ *rollout.Input, c *diff.Change)      { c.Effect, c.Want = diff.Delete, nil }
+func populated(_ *rollout.Input, c *diff.Change)    { c.Old = []diff.OldInstance{{Surplus: true}} }
 
 func karpenterFile(_ *rollout.Input, c *diff.Change) {
 	*c = diff.Change{Effect: diff.InPlace, Want: topology.StoreFile{Karpenter: true}}
@@ -89,14 +90,11 @@ func wants(change func(*topology.AutoScalingGroup)) variation {
 
 var upgrades = wants(func(g *topology.AutoScalingGroup) { g.KubernetesVersion = "1.35.1" })
 
-// describe also shows what happens inside the actions that remove nodes.
+// describe also shows what happens inside the action that replaces a control-plane node.
 func describe(d action.Decision) string {
 	for _, a := range d.Actions {
-		switch a := a.(type) {
-		case action.ReplaceControlPlaneNode:
+		if a, is := a.(action.ReplaceControlPlaneNode); is {
 			return "replace: " + action.Wait(a.Hold).Then(a.Update).String()
-		case action.DeleteWorkers:
-			return "drain and delete: " + action.Wait(a.Hold).String()
 		}
 	}
 	return strings.TrimPrefix(d.String(), "ReturnToService ")
@@ -116,22 +114,23 @@ func TestNext(t *testing.T) {
 		want       string
 	}{
 		"the way back is recorded first":          {workers, nil, "ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},
-		"Terraform has pinned the group":          {workers, []variation{pinned}, "ArchiveBootFiles Mark FollowLatest RollWorkers"},
+		"Terraform has pinned the group":          {workers, []variation{pinned}, "ArchiveBootFiles Mark FollowLatest RemoveWorkers"},
 		"AWS has not checked the template":        {workers, []variation{begun, written}, "CorrectBootFiles wait:LeftToNext"},
-		"AWS has accepted it":                     {workers, []variation{begun, written, accepted}, "CorrectBootFiles RollWorkers"},
+		"AWS has accepted it":                     {workers, []variation{begun, written, accepted}, "CorrectBootFiles RemoveWorkers"},
 		"an unproven version does not replace it": {workers, []variation{begun}, "WriteTemplate wait:LeftToNext"},
-		"the same template needs none":            {workers, []variation{sameTemplate}, "CorrectBootFiles RollWorkers"},
-		"a lower maximum waits for the drain":     {workers, []variation{shrinks}, "CorrectBootFiles RollWorkers"},
+		"the same template needs none":            {workers, []variation{sameTemplate}, "CorrectBootFiles RemoveWorkers"},
+		"a lower maximum waits for the drain":     {workers, []variation{shrinks}, "CorrectBootFiles RemoveWorkers"},
 		"workers follow the control plane":        {workers, []variation{recovering}, "wait:WorkersFollow"},
 		"a halt stops workers":                    {workers, []variation{halted}, "wait:RollStillHalted"},
 		"a pause stops a new template":            {workers, []variation{paused}, "wait:Paused"},
-		"but not the drains in progress":          {workers, []variation{paused, begun, sameTemplate}, "RollWorkers wait:Paused"},
-		"a pause arrives during the plan":         {workers, []variation{pausedNow}, "RollWorkers wait:Paused"},
-		"a deleted group is drained":              {workers, []variation{deleted}, "drain and delete: "},
-		"after the control plane":                 {workers, []variation{deleted, recovering}, "drain and delete: wait:WorkersFollow"},
+		"but not the drains in progress":          {workers, []variation{paused, begun, sameTemplate}, "RemoveWorkers wait:Paused"},
+		"a pause arrives during the plan":         {workers, []variation{pausedNow}, "RemoveWorkers wait:Paused"},
+		"a deleted group is drained":              {workers, []variation{deleted, populated}, "RemoveWorkers FinishTakeover"},
+		"after the control plane":                 {workers, []variation{deleted, populated, recovering}, "wait:WorkersFollow"},
+		"it is deleted once it is empty":          {workers, []variation{deleted}, "CheckPause DeleteWorkers FinishTakeover"},
 		"Karpenter's files replace workers":       {workers, []variation{karpenterFile}, "CheckPause CorrectBootFiles Update"},
 		"so a halt stops them":                    {workers, []variation{karpenterFile, halted}, "wait:RollStillHalted"},
-		"a node pool has no template to write":    {workers, []variation{nodePool}, "RollWorkers"},
+		"a node pool has no template to write":    {workers, []variation{nodePool}, "RemoveWorkers"},
 		"it follows the control plane":            {workers, []variation{nodePool, recovering}, "wait:WorkersFollow"},
 		"a halt stops its deletion":               {workers, []variation{nodePool, deleted, halted}, "wait:RollStillHalted"},
 
@@ -153,7 +152,7 @@ func TestNext(t *testing.T) {
 func TestNoTemplateIsWrittenWithoutTheRolloutsRecord(t *testing.T) {
 	in, change := newRoll(topology.Worker, []variation{func(_ *rollout.Input, c *diff.Change) { c.Old = []diff.OldInstance{{}} }})
 	got := describe(rollout.Next(in, rollout.Unrecorded(errors.New("denied")), order.Step{Change: change}))
-	if want := "RollWorkers wait:StateUnreadable"; got != want {
+	if want := "RemoveWorkers wait:StateUnreadable"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -165,9 +165,12 @@ func TestRelabelInstances(t *testing.T) {
 				balancers := []topology.Ref{topology.Given("shop")}
 				in.Topology = in.Topology.Swap(change.Ref, topology.AutoScalingGroup{Name: "nodes", TargetGroups: balancers})
 				in.Want = in.Topology
-				in.WorkerTargets = actual.Targets{balancers[0]: {"i-0": tc.target}}
+				in.Balancers = []actual.Balancer{{
+					Ref:     balancers[0],
+					Groups:  []topology.Ref{change.Ref},
+					Targets: map[string]actual.TargetState{"i-0": tc.target, "i-1": actual.TargetHealthy},
+				}}
 				in.StrandsWorkloads = tc.isConfirmed
-				record.Baseline.Balancers = map[topology.Ref][]topology.Ref{change.Ref: balancers}
 			}
 			record.Digest = rolloutDigest(in.Want)
 			checks := Checks{Bake: tc.bake}

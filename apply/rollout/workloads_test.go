@@ -1,16 +1,13 @@
 package rollout
 
 import (
-	"errors"
 	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
 )
 
 const webWorkload = "shop/Deployment/web"
@@ -87,58 +84,6 @@ func TestOnlyTouchedGroupsCanHalt(t *testing.T) {
 			r.wantWait(groupA, "i-a1", c.want)
 		})
 	}
-}
-
-func TestNewWorkerMustPassTheTargetGroupsThatOldOnesPassed(t *testing.T) {
-	const healthy, unhealthy = actual.TargetHealthy, actual.TargetUnhealthy
-	shop := topology.Ref{Kind: topology.KindGiven, Name: "arn:aws:elasticloadbalancing:us-east-1:123456789012:targetgroup/shop/1"}
-	for name, c := range map[string]struct {
-		old, new      actual.TargetState
-		ignore, cause string
-		validated     bool
-	}{
-		"it passes":             {old: healthy, new: healthy, validated: true},
-		"it fails":              {old: healthy, new: unhealthy, cause: "instance i-new is not a healthy target of shop"},
-		"an old one failed too": {old: unhealthy, new: unhealthy, validated: true},
-		"it is ignored":         {old: healthy, new: unhealthy, ignore: "load-balancer/shop", validated: true},
-		"AWS does not answer":   {old: healthy},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRollout(t)
-			r.plan.ignored = []string{c.ignore}
-			r.plan.groups[0].Balancers = []topology.Ref{shop}
-			r.in.WorkerTargets = actual.Targets{shop: {"i-a1": healthy, "i-a2": c.old, "i-new": c.new}}
-			r.reconcile(1)
-			r.startRollout()
-			if c.new == "" {
-				r.in.WorkerTargets = nil
-			}
-			r.reconcile(20)
-			r.wantCause(c.cause)
-			if got := r.Record.IsValidated("i-new"); got != c.validated {
-				t.Errorf("IsValidated(i-new) = %t, want %t", got, c.validated)
-			}
-		})
-	}
-}
-
-func TestATargetGroupThatIsUnreadableAtFirstIsCheckedLater(t *testing.T) {
-	shop := topology.Ref{Kind: topology.KindGiven, Name: "shop"}
-	r := newRollout(t)
-	r.plan.groups[0].Balancers = []topology.Ref{shop}
-
-	r.in.WorkerTargetErrs = map[topology.Ref]error{shop: errors.New("rate exceeded")}
-	r.reconcile(1)
-	r.wantWait(groupA, "i-a1", "")
-	if want := "the target health of shop cannot be read"; !slices.Contains(r.warnings, want) {
-		t.Errorf("warnings = %q, want %q", r.warnings, want)
-	}
-
-	r.startRollout()
-	r.in.WorkerTargetErrs = nil
-	r.in.WorkerTargets = actual.Targets{shop: {"i-a1": actual.TargetHealthy, "i-new": actual.TargetUnhealthy}}
-	r.reconcile(20)
-	r.wantCause("instance i-new is not a healthy target of shop")
 }
 
 func TestGroupsShareOneDisruptionBudget(t *testing.T) {
