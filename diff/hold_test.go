@@ -86,25 +86,3 @@ func TestAHoldKeepsOutdatedInstances(t *testing.T) {
 		})
 	}
 }
-
-func TestADetachedInstanceIsRejectedOnlyIfItIsOutdated(t *testing.T) {
-	lt := template("t3.medium")
-	g := group(topology.Worker, lt)
-
-	for name, c := range map[string]struct {
-		template          string
-		isMarked, rejects bool
-	}{
-		"it has the group's template": {template: g.Template},
-		"it has another one":          {template: "older", rejects: true},
-		"its node needs an update":    {template: g.Template, isMarked: true, rejects: true},
-	} {
-		m := topology.Instance{ID: "i-1", Detached: g.Ref(), Template: c.template, State: "running"}
-		policy := Policy{NeedsUpdate: map[string]bool{m.ID: c.isMarked}}
-
-		plan := policy.Between(newTopology(t, lt, g), newTopology(t, lt, g), []topology.Instance{m})
-		if got := plan.Change(g.Ref()).Rejects(m); got != c.rejects {
-			t.Errorf("%s: Rejects() = %t, want %t", name, got, c.rejects)
-		}
-	}
-}

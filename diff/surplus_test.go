@@ -1,13 +1,14 @@
 package diff
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestLowerMaxSizeListsInstancesToRemove(t *testing.T) {
@@ -110,11 +111,108 @@ func TestWhatIsLeftOfASurgeIsRemovedFromTheLargestZone(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			policy := Policy{Surges: map[topology.Ref]groupstatus.Surge{workers.Ref(): {Size: 2, Count: 1}}}
+			policy := Policy{Extra: map[topology.Ref]int{workers.Ref(): len(tc.instances) - workers.Max}}
 			cluster := newTopology(t, lt, workers)
 
 			var got []string
 			for _, old := range policy.Between(cluster, cluster, tc.instances).Change(workers.Ref()).Old {
+				got = append(got, old.ID)
+			}
+
+			if diff := cmp.Diff(tc.want, got); diff != "" {
+				t.Errorf("instances to remove (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+// The zone of an instance is the first letter of its ID. Those that a case does not rank are the most useful.
+func TestAScaleDownLeavesTheZonesBalanced(t *testing.T) {
+	for _, tc := range []struct {
+		name       string
+		instances  []string
+		max        int
+		usefulness map[string]int
+		// A user has protected some instances, and Quorate others.
+		protected, borrowed []string
+		want                []string
+	}{
+		{
+			name:       "the least useful instance stays if its zone needs it",
+			instances:  []string{"a1", "b1", "b2", "c1"},
+			max:        3,
+			usefulness: map[string]int{"a1": 1, "b2": 2},
+			want:       []string{"b2"},
+		},
+		{
+			name:       "any zone may lose the first of equally many",
+			instances:  []string{"a1", "a2", "b1", "b2", "c1", "c2"},
+			max:        5,
+			usefulness: map[string]int{"c2": 1},
+			want:       []string{"c2"},
+		},
+		{
+			name:       "no zone loses two while another loses none",
+			instances:  []string{"a1", "a2", "b1", "b2", "c1", "c2"},
+			max:        4,
+			usefulness: map[string]int{"a1": 1, "a2": 2, "c1": 3},
+			want:       []string{"a1", "c1"},
+		},
+		{
+			name:       "a zone keeps the one instance by which it may be larger",
+			instances:  []string{"a1", "a2", "a3", "b1", "b2", "c1"},
+			max:        5,
+			usefulness: map[string]int{"b1": 1, "a3": 2},
+			want:       []string{"a3"},
+		},
+		{
+			name:       "an instance that does not serve goes whatever its zone",
+			instances:  []string{"a1", "b1", "b2", "c1"},
+			max:        3,
+			usefulness: map[string]int{"a1": 0},
+			want:       []string{"a1"},
+		},
+		{
+			name:      "a user's scale-in protection comes before the balance",
+			instances: []string{"a1", "b1", "b2", "c1"},
+			max:       3,
+			protected: []string{"b1", "b2"},
+			want:      []string{"a1"},
+		},
+		{
+			name:      "Quorate's own protection keeps nothing",
+			instances: []string{"a1", "b1", "b2", "c1"},
+			max:       3,
+			borrowed:  []string{"b1", "b2"},
+			want:      []string{"b1"},
+		},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			lt := template("t3.medium")
+			have := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.Min, g.Max, g.Zones = 1, 9, []string{"a", "b", "c"} })
+			want := with(have, func(g *topology.AutoScalingGroup) { g.Max = tc.max })
+
+			policy := Policy{Usefulness: map[string]int{}}
+			var instances []topology.Instance
+			for i, id := range tc.instances {
+				policy.Usefulness[id] = 9
+				instances = append(instances, topology.Instance{
+					ID:                 id,
+					Group:              have.Ref(),
+					Zone:               id[:1],
+					Template:           have.Template,
+					State:              "running",
+					Lifecycle:          "InService",
+					Healthy:            true,
+					Launched:           time.Unix(int64(i), 0),
+					Protected:          slices.Contains(tc.protected, id) || slices.Contains(tc.borrowed, id),
+					ProtectedByQuorate: slices.Contains(tc.borrowed, id),
+				})
+			}
+			maps.Copy(policy.Usefulness, tc.usefulness)
+
+			var got []string
+			for _, old := range policy.Between(newTopology(t, lt, want), newTopology(t, lt, have), instances).Change(have.Ref()).Surplus() {
 				got = append(got, old.ID)
 			}
 
