@@ -27,12 +27,14 @@ type fakeAWS struct {
 	sent  int
 }
 
-func groupXML(version, healthCheck, lifecycle string) string {
+// groupXML describes a group with a desired capacity of two, and an instance for each lifecycle state.
+func groupXML(version, healthCheck string, lifecycles ...string) string {
 	instances := ""
-	if lifecycle != "" {
-		instances = "<member><InstanceId>i-1</InstanceId><LifecycleState>" + lifecycle + "</LifecycleState></member>"
+	for i, lifecycle := range lifecycles {
+		instances += fmt.Sprintf("<member><InstanceId>i-%d</InstanceId><LifecycleState>%s</LifecycleState></member>", i+1, lifecycle)
 	}
 	return fmt.Sprintf(`<member><AutoScalingGroupName>g</AutoScalingGroupName><MinSize>2</MinSize><MaxSize>4</MaxSize><HealthCheckType>%s</HealthCheckType>
+		<DesiredCapacity>2</DesiredCapacity>
 		<LaunchTemplate><LaunchTemplateId>lt-1</LaunchTemplateId><Version>%s</Version></LaunchTemplate><Instances>%s</Instances></member>`, healthCheck, version, instances)
 }
 
@@ -96,7 +98,7 @@ func isErrorType[E error](err error) bool {
 
 // This covers every mutating operation of every client that is not listed as harmless, whether Quorate calls it or not.
 func TestNoDisruptiveCallIsSentWithoutAValidPermit(t *testing.T) {
-	aws := &fakeAWS{group: groupXML("1", "ELB", "Terminating:Wait")}
+	aws := &fakeAWS{group: groupXML("1", "ELB", "Terminating:Wait", "InService", "InService", "InService")}
 	used := permitObservedAt(t, time.Now().Add(time.Hour))
 	used.Redeem(t.Context(), "TerminateInstances")
 	invalid := map[string]context.Context{
@@ -139,7 +141,8 @@ func TestNoDisruptiveCallIsSentWithoutAValidPermit(t *testing.T) {
 	for operation := range strings.FieldsSeq(`TerminateInstances TerminateInstanceInAutoScalingGroup StopInstances RebootInstances DetachInstances
 		EnterStandby SetInstanceHealth SetDesiredCapacity UpdateAutoScalingGroup DeleteAutoScalingGroup StartInstanceRefresh ResumeProcesses
 		ExecutePolicy PutScalingPolicy PutScheduledUpdateGroupAction AttachLoadBalancerTargetGroups AttachTrafficSources CompleteLifecycleAction
-		DeleteLifecycleHook DetachVolume DeleteVolume DeregisterTargets DeregisterInstancesFromLoadBalancer DeleteLoadBalancer`) {
+		DeleteLifecycleHook DetachVolume DeleteVolume DeregisterTargets DeregisterInstancesFromLoadBalancer DeleteLoadBalancer
+		SetInstanceProtection`) {
 		if !tested[operation] {
 			t.Errorf("%s is classified as harmless, want it to need a permit", operation)
 		}
@@ -153,7 +156,10 @@ func TestGroupCallsAreClassifiedByTheirParametersAndTheGroup(t *testing.T) {
 		return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: &id, Version: new("2")}
 	}
 	mixed := &asgtypes.MixedInstancesPolicy{LaunchTemplate: &asgtypes.LaunchTemplate{LaunchTemplateSpecification: template("lt-1")}}
-	running, empty, floating := groupXML("1", "EC2", "InService"), groupXML("1", "EC2", ""), groupXML("$Latest", "EC2", "InService")
+	running, empty, floating := groupXML("1", "EC2", "InService"), groupXML("1", "EC2"), groupXML("$Latest", "EC2", "InService")
+	full := func(third string) string { return groupXML("1", "EC2", "InService", "InService", third) }
+	protect := &autoscaling.SetInstanceProtectionInput{ProtectedFromScaleIn: new(true)}
+	unprotect := &autoscaling.SetInstanceProtectionInput{ProtectedFromScaleIn: new(false)}
 	for name, c := range map[string]struct {
 		group    string
 		input    any
@@ -179,6 +185,10 @@ func TestGroupCallsAreClassifiedByTheirParametersAndTheGroup(t *testing.T) {
 		"attach a target group":             {running, &autoscaling.AttachLoadBalancerTargetGroupsInput{}, true},
 		"attach one with ELB health checks": {groupXML("1", "EBS,ELB", "InService"), &autoscaling.AttachLoadBalancerTargetGroupsInput{}, false},
 		"delete an idle hook":               {running, &autoscaling.DeleteLifecycleHookInput{}, true},
+		"protect with an extra instance":    {full("InService"), protect, true},
+		"unprotect with an extra instance":  {full("InService"), unprotect, false},
+		"unprotect while one launches":      {full("Pending:Wait"), unprotect, false},
+		"unprotect while one terminates":    {full("Terminating"), unprotect, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			aws, input := &fakeAWS{group: c.group}, reflect.ValueOf(c.input)
