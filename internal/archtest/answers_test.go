@@ -54,7 +54,7 @@ var answers = []struct {
 		question: "does the node work?",
 		ask:      "input.Cluster.ReadinessOf",
 		name:     "IsUnvalidated",
-		files:    []string{"apply/input/status.go", "apply/node/observe.go", "apply/node/swap.go"},
+		files:    []string{"apply/input/status.go", "apply/rollout/workers.go"},
 	},
 	{
 		question: "is the group halted?",

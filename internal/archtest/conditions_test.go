@@ -155,6 +155,9 @@ var messageNames = strings.Fields(`
 	Cause Description MainCondition NotReadyReason OrderReason ReadError Reason Remedy Sentence Trouble UnhealthyReason Why
 	WorstFinding`)
 
+// reasonCodes have the name of a message, but are codes: a schedule.Reason and an action.RemovalReason.
+var reasonCodes = []string{"trigger.Reason", "remove.Reason"}
+
 // messageVariables is the set of local variables that hold a human-readable message. The check relies on names, because type
 // checking would mean compiling all dependencies.
 type messageVariables map[string]bool
@@ -184,7 +187,7 @@ func findInspectedMessages(decl ast.Node) (found []string) {
 				read = n.Args
 			}
 		}
-		if i := slices.IndexFunc(read, s.isMessage); i >= 0 && types.ExprString(read[i]) != "trigger.Reason" { // a schedule.Reason is a code
+		if i := slices.IndexFunc(read, s.isMessage); i >= 0 && !slices.Contains(reasonCodes, types.ExprString(read[i])) {
 			found = append(found, types.ExprString(read[i]))
 		}
 		return true

@@ -100,6 +100,8 @@ func checkModuleImport(pkg, imported string) string {
 		return "a package must not import its parent"
 	case slices.Contains(operations, pkg) && slices.Contains(operations, imported):
 		return "no operation imports another"
+	case (pkg == "apply/node" || pkg == "apply/availability") && (imported == "apply/pace" || imported == "apply/rollout"):
+		return "it must not know why a node goes"
 	case strings.HasPrefix(pkg, "sync/view/") && matchesAny([]string{"apply/...", "sync/reconcile/..."}, imported):
 		return viewReason
 	case !matchesAny(rule.imports, imported):
@@ -127,6 +129,8 @@ func TestForbiddenImportsAreDetected(t *testing.T) {
 		"a package imports its parent":         {"apply/order", module + "apply", "apply/order must not import apply: a package must not import its parent"},
 		"an exempt package imports its parent": {"diff/render", module + "diff", ""},
 		"an operation imports another":         {"apply/stop", module + "apply/repair", "no operation imports another"},
+		"a worker's moves import the pace":     {"apply/node", module + "apply/pace", "must not know why a node goes"},
+		"the gate imports the rollout":         {"apply/availability", module + "apply/rollout", "must not know why a node goes"},
 		"a view imports the reconcile":         {"sync/view/notify", module + "sync/reconcile", viewReason},
 		"a view imports apply":                 {"sync/view/audit", module + "apply/node", viewReason},
 		"apply reads a plan":                   {"apply", module + "diff", ""},
@@ -173,7 +177,9 @@ var operations = []string{"apply/etcd", "apply/repair", "apply/restore", "apply/
 func TestPackagesThatDecideImportNoClient(t *testing.T) {
 	all := packageImports(t)
 	clients := []string{"internal/awsapi", "internal/etcdclient", "internal/kubeclient"}
-	deciders := []string{"actual/health", "apply/admission", "apply/backstop", "apply/pace", "apply/quorum", "diff", "sync/rules"}
+	deciders := []string{
+		"actual/health", "apply/admission", "apply/availability", "apply/backstop", "apply/pace", "apply/quorum", "diff", "sync/rules",
+	}
 
 	visited := map[string]bool{}
 	var visit func(pkg, chain string)

@@ -13,7 +13,7 @@ import (
 var removalCalls = strings.Fields(`
 	TerminateInstancesInput TerminateInstanceInAutoScalingGroupInput StopInstancesInput DetachInstancesInput EnterStandbyInput
 	SetInstanceHealthInput StartInstanceRefreshInput SetDesiredCapacityInput DeleteAutoScalingGroupInput CompleteLifecycleActionInput
-	DeregisterTargetsInput DeregisterInstancesFromLoadBalancerInput Cordon Drain SetTaint`)
+	DeregisterTargetsInput DeregisterInstancesFromLoadBalancerInput SetInstanceProtectionInput Cordon Drain SetTaint`)
 
 // evictionCalls are the client-go names that internal/kubeclient uses to cordon and drain a node.
 var evictionCalls = []string{"Evictions", "Evict", "EvictV1", "Patch", "Unschedulable"}
@@ -40,6 +40,7 @@ func findRemovals(pkg string, file *ast.File) (found []string) {
 			name := n.Sel.Name
 			switch {
 			case isSelector(n, "actual", "Drain"): // a type, not a call
+			case pkg == "apply" && (isSelector(n, "node", "Cordon") || isSelector(n, "node", "Drain")): // the verbs of apply/node
 			case slices.Contains(removalCalls, name) && pkg != "apply/node",
 				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "internal/kubeclient",
 				name == "WithoutDrain" && pkg != "apply",
@@ -88,6 +89,7 @@ func TestNodeRemovalElsewhereIsDetected(t *testing.T) {
 		"api.PolicyV1().Evictions(ns)":                                    true,
 		"_ = elb.DeregisterTargetsInput{}":                                true,
 		"_ = autoscaling.DetachInstancesInput{}":                          true,
+		"_ = autoscaling.SetInstanceProtectionInput{}":                    true,
 		"_ = ec2.TerminateInstancesInput{}":                               true,
 		"_ = autoscaling.DeleteAutoScalingGroupInput{}":                   true,
 		"_ = autoscaling.UpdateAutoScalingGroupInput{DesiredCapacity: n}": true,
@@ -104,4 +106,45 @@ func TestNodeRemovalElsewhereIsDetected(t *testing.T) {
 			t.Errorf("%s: findRemovals = %v, want a finding exactly if the statement removes a node", statement, got)
 		}
 	}
+}
+
+// retiredNames are the declarations that the worker gate has replaced, by package. A field is TYPE.FIELD. docs/adr/node-removal.md has
+// the reasons.
+var retiredNames = map[string][]string{
+	"apply/node":           {"removal", "Roll"},
+	"apply/rollout":        {"Baseline.Balancers", "isIdle"},
+	"topology/groupstatus": {"Machine.IsIdle"},
+}
+
+func TestWhatTheWorkerGateReplacedStaysGone(t *testing.T) {
+	for pkg, retired := range retiredNames {
+		for path, file := range parseSources(t, pkg) {
+			for _, name := range listDeclared(file) {
+				if slices.Contains(retired, name) {
+					t.Errorf("%s declares %s: ask apply/availability whether a worker may leave", strings.TrimPrefix(path, root+"/"), name)
+				}
+			}
+		}
+	}
+}
+
+// listDeclared returns the names of a file's functions, methods, types and fields.
+func listDeclared(file *ast.File) (names []string) {
+	for n := range ast.Preorder(file) {
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			names = append(names, n.Name.Name)
+		case *ast.TypeSpec:
+			names = append(names, n.Name.Name)
+
+			if structure, is := n.Type.(*ast.StructType); is {
+				for _, field := range structure.Fields.List {
+					for _, name := range field.Names {
+						names = append(names, n.Name.Name+"."+name.Name)
+					}
+				}
+			}
+		}
+	}
+	return names
 }

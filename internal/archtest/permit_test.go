@@ -29,14 +29,14 @@ func TestEveryOperationThatIsCalledIsClassified(t *testing.T) {
 
 // permitUsers maps each identifier that issues or bypasses a permit to the only files of the product that may use it.
 var permitUsers = map[string][]string{
-	"awscall.WithPermit":      {"apply/disruption/permit.go"},
-	"disruption.QuorumGate":   {"apply/quorum/gate.go"},
-	"disruption.WorkerBudget": {"apply/node/remover.go"},
-	"disruption.Teardown":     {"apply/permit.go", "apply/teardown.go"},
-	"disruption.Stop":         {"apply/stop.go"},
-	"disruption.Restore":      {"apply/restore.go"},
-	"disruption.Recovery":     {"apply/repair.go", "apply/permit.go", "apply/template.go"},
-	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
+	"awscall.WithPermit":    {"apply/disruption/permit.go"},
+	"disruption.QuorumGate": {"apply/quorum/gate.go"},
+	"disruption.WorkerGate": {"apply/availability/gate.go"},
+	"disruption.Teardown":   {"apply/permit.go", "apply/teardown.go"},
+	"disruption.Stop":       {"apply/stop.go"},
+	"disruption.Restore":    {"apply/restore.go"},
+	"disruption.Recovery":   {"apply/repair.go", "apply/permit.go", "apply/template.go"},
+	"External":              {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
 }
 
 func TestOnlyListedFilesIssuePermits(t *testing.T) {

@@ -91,20 +91,27 @@ var importRules = map[string]importRule{
 	// Apply: run the plan.
 	"apply": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/backstop", "apply/creation",
-			"apply/disruption", "apply/etcd", "apply/input", "apply/node", "apply/order", "apply/quorum", "apply/repair",
-			"apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff", "internal/awsapi",
-			"internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/printable", "topology",
-			"topology/groupstatus",
+			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/backstop",
+			"apply/creation", "apply/disruption", "apply/etcd", "apply/input", "apply/node", "apply/order", "apply/pace", "apply/quorum",
+			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff",
+			"internal/awsapi", "internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample",
+			"internal/netutil", "internal/printable", "topology", "topology/groupstatus",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
-	"apply/action":    {[]string{"actual", "actual/health", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
+	"apply/action":    {[]string{"actual", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
 	"apply/admission": {[]string{"condition"}, "it is one table"},
+	"apply/availability": {
+		[]string{
+			"actual", "apply/disruption", "apply/input", "condition", "diff", "internal/awscall", "internal/kube", "internal/netutil",
+			"topology",
+		},
+		"it keeps workers in service, and must hold even if the status, the pace and the halts are wrong",
+	},
 	"apply/backstop": {
 		[]string{
-			"apply/action", "apply/creation", "apply/input", "apply/order", "condition", "diff", "internal/confirm",
-			"internal/printable", "topology", "topology/groupstatus",
+			"apply/action", "apply/availability", "apply/creation", "apply/input", "apply/order", "condition", "diff",
+			"internal/confirm", "internal/printable", "topology", "topology/groupstatus",
 		},
 		pureStageReason,
 	},
@@ -130,14 +137,14 @@ var importRules = map[string]importRule{
 	},
 	"apply/node": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/input",
-			"apply/pace", "apply/quorum", "apply/resource", "apply/rollout", "condition", "diff", "internal/awsapi",
-			"internal/awscall", "internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "topology",
+			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption",
+			"apply/input", "apply/quorum", "apply/resource", "condition", "diff", "internal/awsapi", "internal/awscall",
+			"internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "topology",
 		},
-		"it removes nodes for all operations, and knows only the rollout's record of evicted workloads",
+		"it removes nodes for all operations, and does not decide which ones go",
 	},
 	"apply/order": {[]string{"actual/health", "apply/disruption", "diff", "internal/printable", "topology"}, pureStageReason},
-	"apply/pace":  {[]string{"condition", "topology"}, pureStageReason},
+	"apply/pace":  {[]string{"condition", "internal/printable", "topology"}, pureStageReason},
 	"apply/preflight": {
 		[]string{
 			"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/awscall", "internal/launchtemplate",
@@ -172,9 +179,9 @@ var importRules = map[string]importRule{
 	},
 	"apply/rollout": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/eviction", "apply/input",
-			"apply/order", "apply/quorum", "condition", "diff", "internal/awscall", "internal/confirm", "internal/karpenter",
-			"internal/kube", "internal/printable", "topology", "topology/groupstatus",
+			"actual", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption", "apply/eviction",
+			"apply/input", "apply/order", "apply/pace", "apply/quorum", "condition", "diff", "internal/awscall", "internal/confirm",
+			"internal/karpenter", "internal/kube", "internal/printable", "topology", "topology/groupstatus",
 		},
 		operationReason,
 	},
