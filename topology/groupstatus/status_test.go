@@ -84,9 +84,14 @@ func TestWhichTagsArePublishedAgain(t *testing.T) {
 			seen:  Observation{Members: []Member{{Template: "large", Readiness: Ready}}},
 			want:  2,
 		},
-		"none if a later node proves the template": {
+		"none once kops has replaced all nodes with ones that work": {
+			saved: halted,
+			seen:  Observation{Members: []Member{working, working}},
+		},
+		"both if only one later node works": {
 			saved: halted,
 			seen:  Observation{Members: []Member{working, {Template: "old"}}},
+			want:  2,
 		},
 		"both if that halt was for a workload": {
 			saved: contained,
