@@ -109,10 +109,3 @@ func TestStableJSONIgnoresTheLayout(t *testing.T) {
 		t.Errorf("with other values: %s", diff)
 	}
 }
-
-func TestStoredTagsAreWrittenAsTheyAreRead(t *testing.T) {
-	const swap = "instance=i-1 min=2 desired=3"
-	if got, _ := ParseSwap(swap); got.String() != swap {
-		t.Errorf("got the swap %q, want %q", got, swap)
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestObserveDescribesAWorker(t *testing.T) {
@@ -98,7 +99,7 @@ func TestObserveDescribesAGroup(t *testing.T) {
 		have, wanted group
 		isDeleted    bool
 		desired      int
-		surge        topology.Surge
+		surge        groupstatus.Surge
 		// capacity is what the rollout began with.
 		capacity int
 		settings topology.RollingUpdate
@@ -116,7 +117,7 @@ func TestObserveDescribesAGroup(t *testing.T) {
 			have:     group{Min: 4, Max: 4},
 			wanted:   group{Min: 4, Max: 4},
 			desired:  5,
-			surge:    topology.Surge{Size: 4, Count: 1, Max: 4},
+			surge:    groupstatus.Surge{Size: 4, Count: 1, Max: 4},
 			settings: topology.RollingUpdate{MaxSurge: topology.Count{N: 1}},
 			want:     Group{Size: 4, Wanted: 4},
 		},
@@ -168,7 +169,7 @@ func TestObserveDescribesAGroup(t *testing.T) {
 				in.Want = topologyOf(t, tc.wanted)
 			}
 			in.Facts.Desired = map[topology.Ref]int{nodes: tc.desired}
-			in.Facts.Marks = map[topology.Ref]topology.Tags{nodes: {topology.TagSurge: tc.surge.String()}}
+			in.Facts.Marks = map[topology.Ref]groupstatus.Marks{nodes: {Surge: tc.surge}}
 			in.Limits.Groups = map[topology.Ref]input.GroupLimits{nodes: {Capacity: tc.capacity}}
 			in.Rolling = map[topology.Ref]topology.RollingUpdate{nodes: tc.settings}
 

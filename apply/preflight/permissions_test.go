@@ -120,7 +120,8 @@ func TestMissingRolloutPermissionIsReported(t *testing.T) {
 	}
 	for action, role := range map[string]topology.Role{
 		"ec2:CreateSnapshot": topology.ControlPlane, "elasticloadbalancing:DeregisterTargets": topology.ControlPlane,
-		"autoscaling:DetachInstances": topology.Worker, "autoscaling:AttachInstances": topology.Worker, "ec2:TerminateInstances": topology.Worker,
+		"autoscaling:DetachInstances": topology.Worker, "autoscaling:SetInstanceProtection": topology.Worker,
+		"ec2:TerminateInstances": topology.Worker,
 	} {
 		group := topology.AutoScalingGroup{Name: "group", Role: role, TargetGroups: []topology.Ref{target.Ref()}, Ownership: topology.Owned}
 		in := Input{Want: want, Changes: []Change{{Ref: group.Ref(), Want: group, Have: group, Fields: []string{"instances"}}}}

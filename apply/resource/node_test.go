@@ -1,7 +1,7 @@
 package resource_test
 
 import (
-	"errors"
+	"context"
 	"log/slog"
 	"testing"
 	"time"
@@ -15,11 +15,10 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -33,9 +32,17 @@ func (w world) client() *resource.Client {
 }
 
 func (w world) remover(plan diff.Plan) *node.Remover {
+	// The gate sees no worker in service, and so keeps none.
+	gate := &availability.Gate{
+		Observe: func(context.Context, topology.Ref) (availability.Observation, error) {
+			return availability.Observation{}, nil
+		},
+		CheckPause: apply.NeverPaused,
+	}
+
 	return node.NewRemover(node.Config{
-		Clients: w.Clients(), Resources: w.client(), CheckPause: apply.NeverPaused, Now: w.Region().Now,
-		Reader: w.reader(), Recorder: node.NewRecorder(rollout.Untracked(condition.Condition{}), nil), Log: slog.New(slog.DiscardHandler),
+		Clients: w.Clients(), Resources: w.client(), Gate: gate, Now: w.Region().Now,
+		Reader: w.reader(), Log: slog.New(slog.DiscardHandler),
 	}, input.Cluster{Mode: input.ModeApply, Target: input.Target{Plan: plan}})
 }
 
@@ -127,9 +134,12 @@ func TestWarmPoolInstancesAreReplacedAllAtOnce(t *testing.T) {
 	claimed := topology.Instance{ID: "i-taken", Group: want.Ref(), Template: old, State: "running", Lifecycle: "Warmed:Stopped"}
 	instances = append(instances, claimed) // AWS has since taken it from the warm pool
 	plan := diff.Policy{}.Between(topologyWithOnly(t, want), topologyWithOnly(t, want), instances)
-	_, err := w.remover(plan).Roll(t.Context(), action.RollWorkers{Group: want})
-	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || !wait.Reason.Is(condition.InstancesEnding) {
-		t.Errorf("got %v, want to wait for terminating instances", err)
+	waits, err := w.remover(plan).RenewWarmPool(t.Context(), want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !condition.First(waits...).Is(condition.InstancesEnding) {
+		t.Errorf("got %v, want to wait for terminating instances", waits)
 	}
 	w.Settle(t)
 	w.Settle(t)

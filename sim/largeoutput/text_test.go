@@ -108,15 +108,13 @@ func listDrains(instances []topology.Instance) (waits []condition.Condition) {
 	return waits
 }
 
-// statusOfSurge has 250 nodes each that drain, are detached, and boot.
+// statusOfSurge has 250 nodes each that drain, wait for their successors, and boot.
 func statusOfSurge() status.Status {
 	c := newCluster(1000)
 	boot(c, 500, 250)
 
 	waits := listDrains(c.Instances[:250])
-	for _, instance := range c.Instances[250:500] {
-		waits = append(waits, condition.Of(condition.InstanceDetached, "instance", instance.ID, "group", c.groups[0].Ref()))
-	}
+	waits = append(waits, condition.Of(condition.SurgeLaunching, "group", c.groups[0].Ref(), "instances", "250 more instances"))
 	return c.buildStatus(waits, nil)
 }
 

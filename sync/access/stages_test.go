@@ -28,7 +28,7 @@ func TestAReplacedKubernetesAPIIsNotChangedWithoutTheLease(t *testing.T) {
 	}
 
 	const want = "the lease is not held"
-	err = cfg.Kubernetes.Cordon(t.Context(), kube.Node{Name: "i-a", Schedulable: true})
+	_, err = cfg.Kubernetes.Cordon(t.Context(), kube.Node{Name: "i-a", Schedulable: true})
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("Cordon returned %v, want an error with %q", err, want)
 	}

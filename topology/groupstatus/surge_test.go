@@ -1,12 +1,9 @@
 package groupstatus
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestASurgeIsReadFromTheSizesOfItsGroup(t *testing.T) {
-	recorded := Surge{At: time.Date(2027, 1, 3, 9, 0, 0, 0, time.UTC), Size: 4, Count: 2, Max: 4}
+	recorded := Surge{Size: 4, Count: 2, Max: 4}
 	surge := parseSurge(recorded.String())
 	if surge != recorded {
 		t.Fatalf("parseSurge() = %v, want %v", surge, recorded)

@@ -12,12 +12,10 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
@@ -191,41 +189,5 @@ func TestQuorumMarginsFollowTheReplacementOrder(t *testing.T) {
 	}
 	if margins.source != "members as etcd answered at 12:00:00 UTC" {
 		t.Error(margins.source)
-	}
-}
-
-func TestADetachedWorkerMayStayOnlyIfItCanReturn(t *testing.T) {
-	for name, tc := range map[string]struct {
-		inRollout     bool
-		attachRefused bool
-		want          bool
-	}{
-		"a reverted rollout has detached it": {
-			inRollout: true,
-			want:      true,
-		},
-		"a user has detached it": {},
-		"AWS has refused to attach it": {
-			inRollout:     true,
-			attachRefused: true,
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			group := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker}
-			instance := topology.Instance{ID: "i-1", Detached: group.Ref(), State: "running", AttachRefused: tc.attachRefused}
-			change := diff.Change{Ref: group.Ref(), Old: []diff.OldInstance{{Instance: instance, OnlyDetached: true}}}
-
-			var planned Planned
-			if tc.inRollout {
-				from := groupstatus.WayBack{At: noon, Version: "1"}
-				planned.State.Facts.Marks = map[topology.Ref]groupstatus.Marks{group.Ref(): groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: from.String()})}
-			}
-
-			stage := describeStage(planned, order.Step{Change: change}, group)
-
-			if got := stage.Instances[0].MayStay; got != tc.want {
-				t.Errorf("MayStay = %t, want %t", got, tc.want)
-			}
-		})
 	}
 }
