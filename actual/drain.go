@@ -34,7 +34,7 @@ func ReadDrains(ctx context.Context, api DrainInspector, seen Observation, rolli
 	var drains []Drain
 	for _, instance := range seen.Instances {
 		node := seen.Kubernetes.Nodes.ByInstance[instance.ID]
-		if !node.Draining.IsZero() || node.DrainPostponed {
+		if !instance.IsGone() && (!node.Draining.IsZero() || node.DrainPostponed) {
 			drains = append(drains, readDrain(ctx, api, node, rolling[instance.Owner()]))
 		}
 	}

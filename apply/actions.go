@@ -68,8 +68,6 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error 
 		return e.recorder.await(ctx, func(s *rollout.State) condition.Condition { return s.Removals.AwaitCapacity(a.Group) })
 	case action.AwaitVolumeGrowth:
 		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())
-	case action.RemoveWorkers:
-		return e.removeWorkers(ctx, a, out)
 	}
 	return e.writeWithinLimit(ctx, a, out)
 }

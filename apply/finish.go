@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // listPendingInstances returns a condition for each control-plane node that is not ready, and each worker group below its
@@ -96,7 +97,7 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) error {
 	}
 
 	isBusy := func(instance topology.Instance) bool {
-		if !blocked && p.in.IsOld(instance) {
+		if !blocked && p.in.Fates[instance.ID] != groupstatus.Keep {
 			return true
 		}
 		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == instance.Group })

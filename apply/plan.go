@@ -120,31 +120,35 @@ func (p *planRun) takeTurn(ctx context.Context, step order.Step, turn rollout.Tu
 
 	ctx = p.withTurnPermits(ctx, change, turn.Scope)
 	for _, a := range decision.Actions {
-		if err := p.doInStep(ctx, in.Current, a, out); err != nil {
+		switch a := a.(type) {
+		case action.RemoveWorkers:
+			err = p.removeWorkers(ctx, a, out)
+		case action.ReplaceControlPlaneNode:
+			err = p.replaceControlPlaneNode(ctx, in.Current, a, out)
+		case action.ReturnToService:
+			if !p.isTerminating { // a repair goes first
+				err = p.controlPlaneNodes(ctx).ReturnToServiceExcept(ctx, in.Current, a.Working)
+			}
+		default:
+			err = p.do(ctx, a, out)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return decision.Err()
 }
 
-// doInStep is [executor.do] with the actions on control-plane nodes, which need the step's observation of them.
-func (p *planRun) doInStep(ctx context.Context, current health.ControlPlane, a action.Action, out *Outcome) error {
-	switch a := a.(type) {
-	case action.ReturnToService:
-		if p.isTerminating {
-			return nil // the repair goes first
-		}
-		return p.controlPlaneNodes(ctx).ReturnToServiceExcept(ctx, current, a.Working)
-	case action.ReplaceControlPlaneNode:
-		result, err := p.controlPlaneNodes(ctx).Replace(ctx, current, a)
-		out.Verdict = result.Verdict
-		out.Acted = result.Acted
-		if cause := rollout.AwaitEmptyGroups(p.in.Cluster); cause.IsSet() && condition.IsWait(err) && !result.Acted {
-			return condition.Wait(cause)
-		}
-		return err
+// replaceControlPlaneNode is for a control-plane node what [executor.removeWorkers] is for workers.
+func (p *planRun) replaceControlPlaneNode(ctx context.Context, current health.ControlPlane, a action.ReplaceControlPlaneNode, out *Outcome) error {
+	result, err := p.controlPlaneNodes(ctx).Replace(ctx, current, a)
+	out.Verdict = result.Verdict
+	out.Acted = result.Acted
+
+	if cause := rollout.AwaitEmptyGroups(p.in.Cluster); cause.IsSet() && condition.IsWait(err) && !result.Acted {
+		return condition.Wait(cause)
 	}
-	return p.do(ctx, a, out)
+	return err
 }
 
 // readForStep reads what earlier steps may have changed, for a step that can take nodes out of service.

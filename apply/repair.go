@@ -144,9 +144,9 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 	case action.VerbAbandonRollback:
 		err = e.abandonRollback(ctx, group, &out)
 	case action.VerbRollBackInstances:
-		err = e.do(ctx, action.RemoveWorkers{Group: group.Want, Reason: action.ForRollback, Instances: advice.Workers}, &out)
+		err = e.removeWorkers(ctx, action.RemoveWorkers{Group: group.Want, Reason: action.ForRollback, Instances: advice.Workers}, &out)
 	case action.VerbTerminate:
-		err = e.do(ctx, repair.RemoveWorker(group, advice.Instance), &out)
+		err = e.removeWorkers(ctx, repair.RemoveWorker(group, advice.Instance), &out)
 		if condition.WaitReason(err).Is(condition.InstanceReplaced) {
 			err = nil // the repair itself reports the replacement
 		}
@@ -194,6 +194,7 @@ func (e *executor) haltRollout(ctx context.Context, group input.Group, advice ac
 // withoutPlan returns an input in which no instance is about to be rolled.
 func withoutPlan(in input.Cluster) input.Cluster {
 	in.Plan = diff.Plan{}
+	in.Fates = nil
 	return in
 }
 

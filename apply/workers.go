@@ -240,9 +240,12 @@ func (e *executor) moveWorkers(ctx context.Context, workers []*node.Worker) erro
 		}
 
 		var err error
-		if verb := workerVerbs[i]; verb == node.Drain {
+		switch verb := workerVerbs[i]; verb {
+		case node.Terminate:
+			err = e.remover.TerminateWorkers(ctx, due[verb])
+		case node.Drain:
 			err = e.drainWorkers(ctx, due[verb])
-		} else {
+		default:
 			err = e.remover.MoveWorkers(ctx, verb, due[verb])
 		}
 		if err != nil {
@@ -282,6 +285,7 @@ func (e *executor) drainWorkers(ctx context.Context, workers []*node.Worker) err
 // joinWaits returns a [*condition.WaitError] with all that a group waits for, or nil if there is nothing.
 func (e *executor) joinWaits(waits []condition.Condition) error {
 	waits = slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.IsSet() })
+	waits = slices.CompactFunc(waits, func(a, b condition.Condition) bool { return a.String() == b.String() })
 	if len(waits) == 0 {
 		return nil
 	}

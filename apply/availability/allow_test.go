@@ -71,9 +71,10 @@ type allowCase struct {
 	groups    groups
 	workers   workers
 	balancers []Balancer
-	// owed is what has been recorded for shop.
-	owed    int
-	leaving []string
+	// owed and neverHealthy are what has been recorded for shop.
+	owed         int
+	neverHealthy []topology.Ref
+	leaving      []string
 
 	want     condition.MessageID
 	wantText string
@@ -87,7 +88,7 @@ func runAllowCases(t *testing.T, cases []allowCase) {
 			now := Observation{Groups: tc.groups, Workers: tc.workers, Balancers: tc.balancers}
 			leaving := slices.Clone(tc.leaving)
 
-			got := Allow(now, Owed{shop: tc.owed}, leaving)
+			got := Allow(now, Owed{shop: {Targets: tc.owed, NeverHealthy: tc.neverHealthy}}, leaving)
 
 			if got.MessageID != tc.want {
 				t.Errorf("Allow() = %q (%s), want %q", got.MessageID, got, tc.want)
@@ -355,6 +356,7 @@ func TestALoadBalancerKeepsWhatItIsOwed(t *testing.T) {
 func TestALoadBalancerIsOwedItsTargetsAcrossGroups(t *testing.T) {
 	bothNames := workers{"a": ready(nodes), "b": ready(nodes), "x": ready(renamed), "y": ready(renamed)}
 	twoGroups := workers{"a": ready(nodes), "b": ready(nodes), "x": ready(batch), "y": ready(batch)}
+	threeGroups := workers{"a": ready(nodes), "b": ready(nodes), "x": ready(renamed), "y": ready(renamed), "p": ready(batch), "q": ready(batch)}
 
 	runAllowCases(t, []allowCase{
 		{
@@ -418,29 +420,65 @@ func TestALoadBalancerIsOwedItsTargetsAcrossGroups(t *testing.T) {
 			want:      condition.TargetsNeeded,
 		},
 		{
-			name:      "a scale-down of the one group that runs a Service's DaemonSet lowers what is owed",
-			groups:    groups{nodes: sized(2).shrinkingTo(1), batch: sized(2)},
-			workers:   twoGroups,
-			balancers: ofService(targets{"a": healthy, "b": healthy, "x": unhealthy, "y": unhealthy}),
-			owed:      2,
-			leaving:   []string{"a"},
+			name:         "a scale-down of the one group that runs a Service's DaemonSet lowers what is owed",
+			groups:       groups{nodes: sized(2).shrinkingTo(1), batch: sized(2)},
+			workers:      twoGroups,
+			balancers:    ofService(targets{"a": healthy, "b": healthy, "x": unhealthy, "y": unhealthy}),
+			owed:         2,
+			neverHealthy: []topology.Ref{batch},
+			leaving:      []string{"a"},
 		},
 		{
-			name:      "the deletion of that group waits for a successor",
-			groups:    groups{nodes: sized(2).shrinkingTo(0), batch: sized(2)},
-			workers:   twoGroups,
-			balancers: ofService(targets{"a": healthy, "b": healthy, "x": unhealthy, "y": unhealthy}),
+			name:         "the deletion of that group waits for a successor",
+			groups:       groups{nodes: sized(2).shrinkingTo(0), batch: sized(2)},
+			workers:      twoGroups,
+			balancers:    ofService(targets{"a": healthy, "b": healthy, "x": unhealthy, "y": unhealthy}),
+			owed:         2,
+			neverHealthy: []topology.Ref{batch},
+			leaving:      []string{"a"},
+			want:         condition.TargetsNeeded,
+		},
+		{
+			name:         "that group is renamed beside one that does not run the DaemonSet",
+			groups:       groups{nodes: sized(2).shrinkingTo(0), renamed: sized(2), batch: sized(2)},
+			workers:      threeGroups,
+			balancers:    ofService(targets{"a": healthy, "b": healthy, "x": healthy, "y": healthy, "p": unhealthy, "q": unhealthy}),
+			owed:         2,
+			neverHealthy: []topology.Ref{batch},
+			leaving:      []string{"a", "b"},
+		},
+		{
+			name:      "one of two groups that run the DaemonSet is deleted",
+			groups:    groups{nodes: sized(2).shrinkingTo(0), renamed: sized(2), batch: sized(2)},
+			workers:   threeGroups,
+			balancers: ofService(targets{"a": healthy, "b": healthy, "x": healthy, "y": healthy, "p": unhealthy, "q": unhealthy}),
+			leaving:   []string{"a", "b"},
+		},
+		{
+			name:      "a group is renamed although another has had an unhealthy target all along",
+			groups:    groups{nodes: sized(2).shrinkingTo(0), renamed: sized(2), batch: sized(2)},
+			workers:   threeGroups,
+			balancers: ofService(targets{"a": healthy, "b": healthy, "x": healthy, "y": healthy, "p": healthy, "q": unhealthy}),
+			owed:      3,
+			leaving:   []string{"a", "b"},
+		},
+		{
+			name:      "a Service is still owed the last target that another group has lost",
+			groups:    groups{nodes: sized(1).withMaxUnavailable(1), batch: sized(1).withMaxUnavailable(1)},
+			workers:   workers{"a": ready(nodes), "new": ready(batch)},
+			balancers: ofService(targets{"a": healthy, "new": unhealthy}),
 			owed:      2,
 			leaving:   []string{"a"},
 			want:      condition.TargetsNeeded,
 		},
 		{
-			name:      "a group that does not run the DaemonSet rolls freely",
-			groups:    groups{nodes: sized(2), batch: sized(2).withMaxUnavailable(1)},
-			workers:   twoGroups,
-			balancers: ofService(targets{"a": healthy, "b": unhealthy, "x": unhealthy, "y": unhealthy}),
-			owed:      2,
-			leaving:   []string{"x"},
+			name:         "a group that does not run the DaemonSet rolls freely",
+			groups:       groups{nodes: sized(2), batch: sized(2).withMaxUnavailable(1)},
+			workers:      twoGroups,
+			balancers:    ofService(targets{"a": healthy, "b": unhealthy, "x": unhealthy, "y": unhealthy}),
+			owed:         2,
+			neverHealthy: []topology.Ref{batch},
+			leaving:      []string{"x"},
 		},
 	})
 }

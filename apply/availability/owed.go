@@ -1,16 +1,18 @@
 package availability
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/topology"
 )
 
-// Owed has the most healthy targets that each load balancer has had since the work on the cluster began. It belongs to the load
-// balancer, so a rename, a revert or a new commit does not reset it.
-type Owed = map[topology.Ref]int
+// Owed has what each load balancer has had since the work on the cluster began. It belongs to the load balancer, so a rename, a revert
+// or a new commit does not reset it.
+type Owed = map[topology.Ref]input.Owed
 
 // UpdateOwed returns a copy of owed that includes an observation.
 func UpdateOwed(owed Owed, now Observation) Owed {
@@ -18,23 +20,38 @@ func UpdateOwed(owed Owed, now Observation) Owed {
 	maps.Copy(updated, owed)
 
 	for _, balancer := range now.Balancers {
-		if most := now.mostHealthy(balancer, owed); most > 0 {
-			updated[balancer.Ref] = most
+		if entry := now.advanceOwed(balancer, owed); entry.Targets > 0 {
+			updated[balancer.Ref] = entry
 		}
 	}
 	return updated
 }
 
-// mostHealthy returns the recorded number of healthy targets, or the present one if that is higher.
-//
-// A surge does not count. Otherwise a load balancer with five healthy targets and a broken sixth in another group would be owed six
-// as soon as the first new node served, and no old node could ever leave.
-func (now Observation) mostHealthy(balancer Balancer, owed Owed) int {
+// advanceOwed returns the entry of a load balancer, with the present included.
+func (now Observation) advanceOwed(balancer Balancer, owed Owed) input.Owed {
+	recorded := owed[balancer.Ref]
+	isFirst := recorded.Targets == 0
+	healthy := now.countHealthy(balancer)
+
+	// A node and its successor count once, in a surge and in a rename. Otherwise a load balancer with five healthy targets and a broken
+	// sixth in another group would be owed six as soon as the first new node served, and no old node could ever leave.
 	present := 0
-	for group, healthy := range now.countHealthy(balancer) {
-		present += min(healthy, now.Groups[group].Size)
+	for ref, count := range healthy {
+		if group := now.Groups[ref]; isFirst || group.Wanted > 0 {
+			present += min(count, group.Size)
+		}
 	}
-	return max(owed[balancer.Ref], present)
+
+	// A group that is yet to be created may be the successor of another, so it is expected to serve.
+	var neverHealthy []topology.Ref
+	for ref, group := range now.Groups {
+		isNew := group.Size == 0 && group.Wanted > 0
+		wasNeverHealthy := (isFirst && !isNew) || slices.Contains(recorded.NeverHealthy, ref)
+		if balancer.IsOfService() && group.Role == topology.Worker && wasNeverHealthy && healthy[ref] == 0 {
+			neverHealthy = append(neverHealthy, ref)
+		}
+	}
+	return input.Owed{Targets: max(recorded.Targets, present), NeverHealthy: topology.SortRefs(neverHealthy)}
 }
 
 // countHealthy counts the healthy targets in each group that has any. Instances of other clusters are left out.
@@ -51,32 +68,30 @@ func (now Observation) countHealthy(balancer Balancer) map[topology.Ref]int {
 // countOwed returns how many healthy targets a load balancer must keep: the most that it has had, and no more than the nodes, or the
 // pods, that are wanted now.
 func (now Observation) countOwed(balancer Balancer, owed Owed) int {
-	healthy := now.countHealthy(balancer)
-
-	// A Service has all workers as targets, although its DaemonSet may run in only one group. The others cannot make up for a
-	// scale-down of that group. If it goes altogether, though, any of them may be its successor.
-	isTakenOver := false
-	for group := range healthy {
-		isTakenOver = isTakenOver || (balancer.IsOfService() && now.Groups[group].Wanted == 0)
+	entry := now.advanceOwed(balancer, owed)
+	if balancer.FollowsPods() {
+		return min(entry.Targets, balancer.Nodes)
 	}
 
-	wanted := 0
+	// A Service has all workers as targets, although its DaemonSet may run in only some groups. The others cannot make up for a
+	// scale-down of those.
+	wanted, others := 0, 0
 	for ref, group := range now.Groups {
 		isAttached := slices.Contains(balancer.Groups, ref) || slices.Contains(group.Balancers, balancer.Ref)
-		mayTakeOver := isTakenOver && group.Role == topology.Worker
-		if healthy[ref] > 0 || isAttached || mayTakeOver {
+		switch {
+		case slices.Contains(entry.NeverHealthy, ref):
+			others += group.Wanted
+		case isAttached, balancer.IsOfService() && group.Role == topology.Worker:
 			wanted += group.Wanted
 		}
 	}
 
-	if balancer.FollowsPods() {
-		wanted = balancer.Nodes
-	}
-	return min(now.mostHealthy(balancer, owed), wanted)
+	// If all of those go, the others must take over.
+	return min(entry.Targets, cmp.Or(wanted, others))
 }
 
 // ListServing returns the groups whose nodes should be healthy in a load balancer: those that have a healthy target. If it has fewer
-// than it once had, the missing ones may have been the last of their group, so all groups with a target count.
+// than it is owed, the missing ones may have been the last of their group, so all count that may have had one.
 func (now Observation) ListServing(balancer Balancer, owed Owed) map[topology.Ref]bool {
 	serving := map[topology.Ref]bool{}
 	total := 0
@@ -85,10 +100,10 @@ func (now Observation) ListServing(balancer Balancer, owed Owed) map[topology.Re
 		total += healthy
 	}
 
-	isShort := total < now.countOwed(balancer, owed) || (total == 0 && owed[balancer.Ref] > 0)
+	isShort := total < now.countOwed(balancer, owed) || (total == 0 && owed[balancer.Ref].Targets > 0)
 	for id, worker := range now.Workers {
 		isTarget := balancer.Targets[id] != "" || slices.Contains(balancer.Groups, worker.Group)
-		if isShort && isTarget {
+		if isShort && isTarget && !slices.Contains(owed[balancer.Ref].NeverHealthy, worker.Group) {
 			serving[worker.Group] = true
 		}
 	}

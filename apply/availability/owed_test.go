@@ -18,30 +18,36 @@ func TestUpdateOwedKeepsTheMostHealthyTargets(t *testing.T) {
 		{
 			name:      "the first observation counts the healthy targets of all groups",
 			balancers: ofService(targets{"a": healthy, "b": unhealthy, "x": healthy}),
-			want:      Owed{shop: 2},
+			want:      Owed{shop: {Targets: 2}},
 		},
 		{
 			name:      "a target that recovers is owed from then on",
 			balancers: ofService(targets{"a": healthy, "b": healthy, "x": healthy}),
-			before:    Owed{shop: 2},
-			want:      Owed{shop: 3},
+			before:    Owed{shop: {Targets: 2}},
+			want:      Owed{shop: {Targets: 3}},
 		},
 		{
 			name:      "a target that is lost is still owed",
 			balancers: ofService(targets{"a": healthy}),
-			before:    Owed{shop: 3},
-			want:      Owed{shop: 3},
+			before:    Owed{shop: {Targets: 3}},
+			want:      Owed{shop: {Targets: 3}},
 		},
 		{
 			name:      "a surge does not stand in for the broken target of another group",
 			balancers: ofService(targets{"a": healthy, "b": healthy, "new": healthy, "x": unhealthy}),
-			before:    Owed{shop: 2},
-			want:      Owed{shop: 2},
+			before:    Owed{shop: {Targets: 2}},
+			want:      Owed{shop: {Targets: 2}},
 		},
 		{
 			name:      "the instance of another cluster is not owed",
 			balancers: ofService(targets{"a": healthy, "foreign": healthy}),
-			want:      Owed{shop: 1},
+			want:      Owed{shop: {Targets: 1, NeverHealthy: []topology.Ref{batch}}},
+		},
+		{
+			name:      "a group is expected to serve from its first healthy target on",
+			balancers: ofService(targets{"a": healthy, "x": healthy}),
+			before:    Owed{shop: {Targets: 1, NeverHealthy: []topology.Ref{batch}}},
+			want:      Owed{shop: {Targets: 2}},
 		},
 		{
 			name:      "a load balancer without a healthy target gets no entry",
@@ -51,13 +57,13 @@ func TestUpdateOwedKeepsTheMostHealthyTargets(t *testing.T) {
 		{
 			name:      "one that cannot be read keeps its entry",
 			balancers: unreadable(),
-			before:    Owed{shop: 3},
-			want:      Owed{shop: 3},
+			before:    Owed{shop: {Targets: 3}},
+			want:      Owed{shop: {Targets: 3}},
 		},
 		{
 			name:   "so does one that has not been observed",
-			before: Owed{shop: 3},
-			want:   Owed{shop: 3},
+			before: Owed{shop: {Targets: 3}},
+			want:   Owed{shop: {Targets: 3}},
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -71,7 +77,7 @@ func TestUpdateOwedKeepsTheMostHealthyTargets(t *testing.T) {
 			if diff := cmp.Diff(tc.want, UpdateOwed(before, now)); diff != "" {
 				t.Errorf("UpdateOwed() (-want +got):\n%s", diff)
 			}
-			if !maps.Equal(before, tc.before) {
+			if !cmp.Equal(before, tc.before) {
 				t.Errorf("UpdateOwed changed its argument to %v", before)
 			}
 		})
@@ -80,10 +86,11 @@ func TestUpdateOwedKeepsTheMostHealthyTargets(t *testing.T) {
 
 func TestWhichGroupsServeALoadBalancer(t *testing.T) {
 	for _, tc := range []struct {
-		name     string
-		balancer []Balancer
-		owed     int
-		want     map[topology.Ref]bool
+		name         string
+		balancer     []Balancer
+		owed         int
+		neverHealthy []topology.Ref
+		want         map[topology.Ref]bool
 	}{
 		{
 			name:     "only those with a healthy target do",
@@ -96,6 +103,13 @@ func TestWhichGroupsServeALoadBalancer(t *testing.T) {
 			balancer: ofService(targets{"a": healthy, "b": unhealthy, "x": unhealthy}),
 			owed:     2,
 			want:     map[topology.Ref]bool{nodes: true, batch: true},
+		},
+		{
+			name:         "one that has never had a healthy target does not, even then",
+			balancer:     ofService(targets{"a": healthy, "b": unhealthy, "x": unhealthy}),
+			owed:         2,
+			neverHealthy: []topology.Ref{batch},
+			want:         map[topology.Ref]bool{nodes: true},
 		},
 		{
 			name:     "an attached group does after its last target has left",
@@ -115,7 +129,7 @@ func TestWhichGroupsServeALoadBalancer(t *testing.T) {
 				Workers: workers{"a": ready(nodes), "b": ready(nodes), "x": ready(batch)},
 			}
 
-			if diff := cmp.Diff(tc.want, now.ListServing(tc.balancer[0], Owed{shop: tc.owed})); diff != "" {
+			if diff := cmp.Diff(tc.want, now.ListServing(tc.balancer[0], Owed{shop: {Targets: tc.owed, NeverHealthy: tc.neverHealthy}})); diff != "" {
 				t.Errorf("ListServing() (-want +got):\n%s", diff)
 			}
 		})

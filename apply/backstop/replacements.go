@@ -62,14 +62,16 @@ func (r *Record) observeReplacements(in Input) {
 
 		upToDate := listUpToDate(in.Cluster, group)
 		provesTemplate := func(instance topology.Instance) bool {
-			return instance.Template == in.CommittedGroup(group).Template && in.ReadinessOf(instance) >= groupstatus.Ready
+			return instance.Template == in.CommittedGroup(group).Template && in.Machines[instance.ID].Readiness >= groupstatus.Ready
 		}
 		if slices.ContainsFunc(upToDate, provesTemplate) {
 			replacement.Canary = ""
 		}
 
 		isRolled := in.Proposed.Plan.Change(group).Effect != diff.Roll && len(upToDate) >= in.Facts.Desired[group]
-		allWork := !slices.ContainsFunc(upToDate, func(instance topology.Instance) bool { return in.ReadinessOf(instance) == groupstatus.NotReady })
+		allWork := !slices.ContainsFunc(upToDate, func(instance topology.Instance) bool {
+			return in.Machines[instance.ID].Readiness == groupstatus.NotReady
+		})
 		if isRolled && allWork {
 			replacement = replacement.endRound(in.Cluster)
 		}

@@ -60,8 +60,10 @@ type Cluster struct {
 	Created creation.Log
 	Limits  Limits
 
-	// Statuses is set by [Cluster.WithStatuses]. Machines, by instance ID, and Validations are the verdicts of rollout.Advance. Until
-	// that has run, Machines only says which instances the record has not validated.
+	// Fates says what the target's plan does with each instance, by ID. [Cluster.WithMode] sets it.
+	Fates map[string]groupstatus.Fate
+	// Statuses and Machines, by instance ID, are set by [Cluster.WithStatuses]. rollout.Advance adds its validation to Machines, and
+	// sets Validations.
 	Statuses    groupstatus.ByGroup
 	Machines    map[string]groupstatus.Machine
 	Validations map[topology.Ref]Validation

@@ -15,8 +15,8 @@ type Limits struct {
 	Groups  map[topology.Ref]GroupLimits
 	// Stalled is set if the work has made no progress in time. What is out of service for a step that waits is then given back.
 	Stalled bool
-	// Owed has the most healthy targets that each load balancer has had since the work began.
-	Owed map[topology.Ref]int
+	// Owed has an entry for each load balancer that has had a healthy target since the work began.
+	Owed map[topology.Ref]Owed
 	// DrainAdvanced has, by instance ID, how long after the start of its drain a pod last left the node.
 	DrainAdvanced map[string]time.Duration
 }
@@ -45,4 +45,13 @@ func (t Target) ProgressLimit() (limit time.Duration) {
 		limit = max(limit, settings.ProgressLimit())
 	}
 	return cmp.Or(limit, topology.RollingUpdate{}.ProgressLimit())
+}
+
+// Owed is what the worker gate needs to know of a load balancer's past.
+type Owed struct {
+	// Targets is the most healthy targets that it has had.
+	Targets int `json:"targets"`
+	// NeverHealthy has the worker groups that it has always had, and never with a healthy target. It is sorted, and only set for the
+	// load balancer of a Service.
+	NeverHealthy []topology.Ref `json:"neverHealthy,omitempty"`
 }

@@ -40,6 +40,8 @@ func (in Cluster) WithMode(mode Mode) Cluster {
 	if mode == ModeFinishInFlight {
 		in.Target = in.inFlightTarget()
 	}
+
+	in.Fates = ListFates(in.Plan, in.Instances)
 	return in
 }
 

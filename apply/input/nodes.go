@@ -4,6 +4,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // RequireKubernetes returns a wait if there is no access to Kubernetes, unless the group's instances may be removed without a drain.
@@ -45,7 +46,7 @@ func (in Cluster) IsHarmful(instance topology.Instance) bool {
 func (in Cluster) ListNodesToAvoid() (ids []string) {
 	replacesStale := in.Mode.AppliesPlan() && !in.Halt().IsSet()
 	for _, instance := range in.Instances {
-		isStale := replacesStale && in.PredatesRestore(instance) && (in.IsOld(instance) || in.Plan.IsHeld(instance))
+		isStale := replacesStale && in.PredatesRestore(instance) && (in.Fates[instance.ID].IsOld() || in.Plan.IsHeld(instance))
 		if isStale || in.IsHarmful(instance) {
 			ids = append(ids, instance.ID)
 		}
@@ -53,7 +54,22 @@ func (in Cluster) ListNodesToAvoid() (ids []string) {
 	return ids
 }
 
-// IsOld reports whether the plan replaces or removes an instance.
-func (t Target) IsOld(instance topology.Instance) bool {
-	return t.Plan.ReplacesMembersOf(instance.Group) || diff.ContainsInstance(t.Plan.Change(instance.Owner()).Old, instance)
+// ListFates returns [Cluster.Fates] for a plan.
+func ListFates(plan diff.Plan, instances []topology.Instance) map[string]groupstatus.Fate {
+	fates := map[string]groupstatus.Fate{}
+	for _, instance := range instances {
+		if instance.Role == topology.ControlPlane && plan.ReplacesMembersOf(instance.Group) {
+			fates[instance.ID] = groupstatus.ReplaceMembers
+		}
+	}
+
+	for _, change := range plan.Changes {
+		for _, old := range change.Old {
+			fates[old.ID] = groupstatus.Replace
+			if old.Surplus {
+				fates[old.ID] = groupstatus.Remove
+			}
+		}
+	}
+	return fates
 }

@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/diff"
@@ -21,12 +22,7 @@ type Stored struct {
 
 // WithStatuses returns the input with the status of each group, advanced by its observation.
 func (in Cluster) WithStatuses(stored Stored) Cluster {
-	in.Machines = map[string]groupstatus.Machine{}
-	for _, instance := range in.Instances {
-		if in.Kubernetes.Nodes.HasAccess && !stored.IsValidated(instance.ID) {
-			in.Machines[instance.ID] = groupstatus.Machine{IsUnvalidated: true}
-		}
-	}
+	in = in.WithMachines(stored.IsValidated)
 
 	in.Statuses = groupstatus.ByGroup{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
@@ -118,30 +114,39 @@ func (in Cluster) ListMembers(group topology.Ref) (members []groupstatus.Member)
 		members = append(members, groupstatus.Member{
 			Template:      instance.Template,
 			Launched:      instance.Launched,
-			Readiness:     in.ReadinessOf(instance),
+			Readiness:     in.Machines[instance.ID].Readiness,
 			IsPredecessor: isPredecessor[instance.ID],
 		})
 	}
 	return members
 }
 
-// ReadinessOf says how well an instance works.
-func (in Cluster) ReadinessOf(instance topology.Instance) groupstatus.Readiness {
-	if !in.hasReadyNode(instance) {
-		return groupstatus.NotReady
-	}
-	if !in.Machines[instance.ID].IsUnvalidated {
-		return groupstatus.Validated // a pod that fails on it may have failed before the rollout
-	}
-
-	node := in.Kubernetes.Nodes.ByInstance[instance.ID].Name
+// WithMachines returns the input with the verdict on each instance. isValidated is [Stored.IsValidated].
+func (in Cluster) WithMachines(isValidated func(id string) bool) Cluster {
+	hasFailingPod := map[string]bool{} // by node
 	for _, pod := range in.Kubernetes.Pods {
-		isNodeCritical := pod.Node == node && pod.PerNode && pod.Critical
-		if isNodeCritical && pod.Problem != "" {
-			return groupstatus.NotReady
+		if pod.PerNode && pod.Critical && pod.Problem != "" {
+			hasFailingPod[pod.Node] = true
 		}
 	}
-	return groupstatus.Ready
+
+	in.Machines = map[string]groupstatus.Machine{}
+	for _, instance := range in.Instances {
+		node := in.Kubernetes.Nodes.ByInstance[instance.ID]
+		machine := groupstatus.Machine{IsUnvalidated: in.Kubernetes.Nodes.HasAccess && !isValidated(instance.ID)}
+
+		switch {
+		case !in.hasReadyNode(instance):
+			limit := in.Rolling[instance.Owner()].RecoveryLimit()
+			machine.HasFailed = groupstatus.IsLate(cmp.Or(node.Since, instance.Launched), limit, in.At)
+		case !machine.IsUnvalidated:
+			machine.Readiness = groupstatus.Validated // a pod that fails on it may have failed before the rollout
+		case !hasFailingPod[node.Name]:
+			machine.Readiness = groupstatus.Ready
+		}
+		in.Machines[instance.ID] = machine
+	}
+	return in
 }
 
 // hasReadyNode reports whether an instance is a Ready node. Without access to Kubernetes, it is enough that it is in service.

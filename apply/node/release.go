@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // KeepForWorkers notes what the removal of a group's workers still uses, so that the end of the reconcile does not give it back. wait is
@@ -71,7 +72,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 
 // isDueForRemoval reports whether the plan that is being applied removes the instance, and no limit has stopped its group.
 func (r *Remover) isDueForRemoval(instance topology.Instance) bool {
-	return r.in.Mode.AppliesPlan() && r.in.IsOld(instance) && !r.in.IsSetAside(instance.Owner())
+	return r.in.Mode.AppliesPlan() && r.in.Fates[instance.ID] != groupstatus.Keep && !r.in.IsSetAside(instance.Owner())
 }
 
 // shouldUndoDrain reports whether a node whose drain has begun, or was postponed, returns to service.
@@ -80,7 +81,7 @@ func (r *Remover) shouldUndoDrain(instance topology.Instance, node kube.Node, re
 	case r.keepCordoned.has(instance.ID):
 		return false // this reconcile is working on it
 	case node.Draining.IsZero():
-		return node.DrainPostponed && !r.in.IsOld(instance)
+		return node.DrainPostponed && r.in.Fates[instance.ID] == groupstatus.Keep
 	case r.budgetWanted.Load():
 		return true // a drain that stands still must not keep another group's drain waiting
 	}

@@ -42,12 +42,8 @@ func (r *Remover) NewWorker(instance topology.Instance) *Worker {
 }
 
 // MoveWorkers makes the same move for several workers of a group at once, and records its effect in their facts. A move that the
-// gate or AWS puts off sets [Worker.Refused], and holds up no other worker.
+// gate or AWS puts off sets [Worker.Refused], and holds up no other worker. [Terminate] needs [Remover.TerminateWorkers].
 func (r *Remover) MoveWorkers(ctx context.Context, verb Verb, workers []*Worker) error {
-	if verb == Terminate {
-		return r.terminateWorkers(ctx, workers)
-	}
-
 	return r.forEachWorker(ctx, verb, workers, func(ctx context.Context, w *Worker) error {
 		switch verb {
 		case Cordon:
@@ -168,8 +164,8 @@ func (r *Remover) registerWorker(ctx context.Context, instance topology.Instance
 	return nil
 }
 
-// terminateWorkers is the only place that terminates a worker, apart from the operations that must skip the drain.
-func (r *Remover) terminateWorkers(ctx context.Context, workers []*Worker) error {
+// TerminateWorkers is the only place that terminates a worker, apart from the operations that must skip the drain.
+func (r *Remover) TerminateWorkers(ctx context.Context, workers []*Worker) error {
 	unreplaced := slices.DeleteFunc(slices.Clone(workers), func(w *Worker) bool { return !w.Unreplaced || w.Group.IsZero() })
 	lowering, err := r.prepareToShrink(ctx, unreplaced)
 	if err != nil {

@@ -50,7 +50,7 @@ func (a *assessment) awaitFailingFix(group trackedGroup) condition.Condition {
 	for id, instance := range a.instances {
 		isNew := !a.record.Baseline.Instances[id]
 		counts := instance.Owner() == group.Ref || (isNew && !a.isReverted(group))
-		if name := a.node(id).Name; name != "" && counts && !a.plan.old[id] {
+		if name := a.node(id).Name; name != "" && counts && !a.in.Fates[id].IsOld() {
 			isFixed[name] = true
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestWhenANewAPIServerNodeBlocksReplacements(t *testing.T) {
@@ -82,7 +83,7 @@ func TestWhenAWorkerOfAnEarlierCommitIsReplacedBesideACrashingPod(t *testing.T) 
 
 			r.plan.digest = "second"
 			r.plan.groups[0].WantedTemplate = tc.wanted
-			r.plan.old["i-new"] = true
+			r.setFate(groupstatus.Replace, "i-new")
 			r.reconcile(2)
 
 			r.wantWait(groupA, "i-new", tc.want)

@@ -130,7 +130,7 @@ func (canary *Canary) isReplaced(a *assessment) bool {
 
 func (a *assessment) hasValidatedNewNode(group topology.Ref) bool {
 	return slices.ContainsFunc(topology.ActiveInstances(group, a.in.Instances), func(instance topology.Instance) bool {
-		return a.record.Validated[instance.ID] && !a.plan.old[instance.ID]
+		return a.record.Validated[instance.ID] && !a.in.Fates[instance.ID].IsOld()
 	})
 }
 

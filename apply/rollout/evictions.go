@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Evictions decides which workers may be drained now, and which of their pods may leave.
@@ -105,7 +106,7 @@ func (e *Evictions) AwaitsFix(id string) bool {
 func (e *Evictions) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
 	group := e.findGroup(cmp.Or(instance.Group, instance.Pool))
 	isReplacedOnlyOnceGone := !group.Ref.IsZero() && !group.GrowsForPods
-	if !isReplacedOnlyOnceGone || e.plan.surplus[instance.ID] || !e.ledger.HasUnscheduledPod(pod.Workload) {
+	if !isReplacedOnlyOnceGone || e.in.Fates[instance.ID] == groupstatus.Remove || !e.ledger.HasUnscheduledPod(pod.Workload) {
 		return false
 	}
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // placeWeb replaces the pods of the Deployment web with one for each word: a node such as a1, the same with a ! for a pod that
@@ -61,7 +62,7 @@ func TestPodsLeaveInWaves(t *testing.T) {
 			r.startRollout()
 
 			if c.removes {
-				r.plan.surplus = map[string]bool{"i-a1": true}
+				r.setFate(groupstatus.Remove, "i-a1")
 				r.Removals.RecordRemoval("i-a1", time.Hour)
 			} else {
 				r.RecordDrain("i-a1")
@@ -88,7 +89,7 @@ func TestAFixDoesNotWaitForThePodsThatItWillMend(t *testing.T) {
 	r.replace("i-a1")
 
 	r.placeWeb("new bad! b1 b2")
-	r.plan.old["i-new"], r.plan.old["i-bad"] = true, true
+	r.setFate(groupstatus.Replace, "i-new", "i-bad")
 	r.reconcile(1)
 
 	if kept := r.Evictions.ClaimPods("i-new").All(); len(kept) > 0 {

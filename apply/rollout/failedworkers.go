@@ -1,13 +1,11 @@
 package rollout
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts
@@ -60,10 +58,9 @@ func (a *assessment) breaksIgnoredWorkload(id string) bool {
 func (v *view) listFailedWorkers(group trackedGroup) (ids []string, blamesTemplate bool) {
 	old := v.listOldWorkers(group.Ref)
 	for _, instance := range old {
-		node := v.node(instance.ID)
-		if !node.Ready && groupstatus.IsLate(cmp.Or(node.Since, instance.Launched), group.Limit, v.in.At) {
+		if v.in.Machines[instance.ID].HasFailed {
 			ids = append(ids, instance.ID)
-			blamesTemplate = blamesTemplate || node.Name == "" || len(ids) == len(old)
+			blamesTemplate = blamesTemplate || v.node(instance.ID).Name == "" || len(ids) == len(old)
 		}
 	}
 	return ids, blamesTemplate
@@ -72,7 +69,7 @@ func (v *view) listFailedWorkers(group trackedGroup) (ids []string, blamesTempla
 // listOldWorkers returns the instances of a group that the plan replaces or removes, except those in its warm pool.
 func (v *view) listOldWorkers(group topology.Ref) (old []topology.Instance) {
 	for _, instance := range v.in.Instances {
-		if v.plan.old[instance.ID] && instance.Owner() == group && !instance.IsInWarmPool() {
+		if v.in.Fates[instance.ID].IsOld() && instance.Owner() == group && !instance.IsInWarmPool() {
 			old = append(old, instance)
 		}
 	}

@@ -18,10 +18,6 @@ import (
 type planSummary struct {
 	// groups are the desired groups. Those that roll are in the order of their steps.
 	groups []trackedGroup
-	// old has the IDs of the instances that the plan replaces or removes.
-	old map[string]bool
-	// surplus has the IDs of the old instances that get no replacement in their group.
-	surplus map[string]bool
 
 	// hasChanges is set if the plan is not empty.
 	hasChanges bool
@@ -41,8 +37,6 @@ type planSummary struct {
 func summarizePlan(in input.Cluster) planSummary {
 	plan := planSummary{
 		groups:         listTrackedGroups(in),
-		old:            map[string]bool{},
-		surplus:        map[string]bool{},
 		hasChanges:     !in.Plan.Empty(),
 		touchesAll:     slices.ContainsFunc(in.Plan.Changes, touchesAllNodes),
 		createsCluster: !in.HasControlPlane() || in.Stopped,
@@ -54,13 +48,6 @@ func summarizePlan(in input.Cluster) planSummary {
 	// A new cluster has installed none of the addons in its state store.
 	if !plan.createsCluster {
 		plan.storedAddons = diff.AddonHashes(in.Have())
-	}
-
-	for _, change := range in.Plan.Changes {
-		for _, old := range change.Old {
-			plan.old[old.ID] = true
-			plan.surplus[old.ID] = old.Surplus
-		}
 	}
 
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Expected()) {

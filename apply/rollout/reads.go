@@ -42,7 +42,7 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 		}
 	}
 
-	if slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool { return r.needsNoSlot(in, plan, instance) }) {
+	if slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool { return r.needsNoSlot(in, instance) }) {
 		return false
 	}
 
@@ -62,10 +62,10 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 }
 
 // needsNoSlot reports whether an instance can be drained even if its group can spare no node.
-func (r Record) needsNoSlot(in input.Cluster, plan planSummary, instance topology.Instance) bool {
+func (r Record) needsNoSlot(in input.Cluster, instance topology.Instance) bool {
 	isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
-	hasNeverWorked := plan.old[instance.ID] && !r.IsValidated(instance.ID)
-	return isDraining || hasNeverWorked || plan.surplus[instance.ID]
+	hasNeverWorked := in.Fates[instance.ID].IsOld() && !r.IsValidated(instance.ID)
+	return isDraining || hasNeverWorked || in.Fates[instance.ID] == groupstatus.Remove
 }
 
 // isBooting reports whether a group can spare no node until a new instance, which still has time, is validated.

@@ -23,7 +23,7 @@ func hasStartedFor(pod kube.Pod, change topology.Relabel) bool {
 func (c *comparison) findLabelProblems() {
 	relabeled := map[string]topology.Instance{} // by the name of the node
 	for id, instance := range c.instances {
-		if node := c.node(id); node.Name != "" && instance.Relabel.IsPending() && !c.plan.old[id] {
+		if node := c.node(id); node.Name != "" && instance.Relabel.IsPending() && !c.in.Fates[id].IsOld() {
 			relabeled[node.Name] = instance
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Removals compares the [Removal] of a record with one observation, and says when the next nodes may go.
@@ -57,7 +58,7 @@ func (r *Removals) advance() {
 // remainingNodes returns the Ready nodes that are not surplus.
 func (r *Removals) remainingNodes() (nodes []kube.Node) {
 	for id, node := range r.nodes() {
-		if node.Ready && !r.plan.surplus[id] {
+		if node.Ready && r.in.Fates[id] != groupstatus.Remove {
 			nodes = append(nodes, node)
 		}
 	}
@@ -81,7 +82,7 @@ func (r *Removals) isHaltCauseGone() bool {
 		return true // capacity was added without a commit
 	}
 
-	toEvict := r.ledger.WorkloadsOn(func(node kube.Node) bool { return r.plan.surplus[node.Instance] })
+	toEvict := r.ledger.WorkloadsOn(func(node kube.Node) bool { return r.in.Fates[node.Instance] == groupstatus.Remove })
 	return !toEvict[removal.Halt.Workload]
 }
 

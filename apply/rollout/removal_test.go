@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // newScaleDown returns a rollout that removes group a. Node i-a1 runs the only pod of the Deployment web.
@@ -14,8 +15,8 @@ func newScaleDown(t *testing.T) *rollout {
 	r := newRollout(t)
 	r.plan.groups = r.plan.groups[1:]
 	r.plan.groups[0].ReplacesInstances = false
-	r.plan.old = map[string]bool{"i-a1": true, "i-a2": true}
-	r.plan.surplus = map[string]bool{"i-a1": true, "i-a2": true}
+	clear(r.in.Fates)
+	r.setFate(groupstatus.Remove, "i-a1", "i-a2")
 	r.deploy("web-1", "i-a1", false)
 	r.reconcile(1)
 	return r

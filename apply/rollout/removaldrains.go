@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // RecordRemoval records the workloads on an instance that is about to be drained. limit is how long their evicted pods may
@@ -52,7 +53,7 @@ func (r *Removals) adoptDrains() {
 	}
 
 	for id := range r.instances {
-		if r.plan.surplus[id] && r.isDraining(id) && r.record.Removal.Drains[id] == nil {
+		if r.in.Fates[id] == groupstatus.Remove && r.isDraining(id) && r.record.Removal.Drains[id] == nil {
 			r.addDrain(id, before, r.groupOf(id).Limit)
 		}
 	}
@@ -112,7 +113,7 @@ func (r *Removals) explainStuckPod(pod kube.Pod, id string, drain *Drain) string
 		return "evicted pod " + pod.Name + " has not left the terminated node " + drain.Node
 	}
 
-	getsNoNewNode := r.plan.surplus[id] && !r.canGrowForPods()
+	getsNoNewNode := r.in.Fates[id] == groupstatus.Remove && !r.canGrowForPods()
 	if getsNoNewNode && !pod.Placement.FitsAny(r.remainingNodes()) {
 		return "evicted pod " + pod.Name + " fits on none of the remaining nodes"
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // findShortGroup returns a wait for the first worker group that must take over from the surplus nodes, and has fewer Ready nodes
@@ -15,7 +16,7 @@ import (
 func (r *Removals) findShortGroup() condition.Condition {
 	ready := map[topology.Ref]int{}
 	for id, instance := range r.instances {
-		if r.node(id).Ready && r.record.IsValidated(id) && !r.plan.surplus[id] {
+		if r.node(id).Ready && r.record.IsValidated(id) && r.in.Fates[id] != groupstatus.Remove {
 			ready[instance.Owner()]++
 		}
 	}
@@ -43,7 +44,7 @@ func (r *Removals) mustTakeOver(ref topology.Ref) bool {
 	})
 
 	for id, instance := range r.instances {
-		if !r.plan.surplus[id] {
+		if r.in.Fates[id] != groupstatus.Remove {
 			continue
 		}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestARemovalWaitsOnlyForTheShortGroupsThatItNeeds(t *testing.T) {
@@ -43,7 +44,7 @@ func TestARemovalWaitsOnlyForTheShortGroupsThatItNeeds(t *testing.T) {
 			r.in.Topology, r.in.Want = resources, resources
 			if c.isLastGroup {
 				r.plan.groups = nil
-				r.plan.surplus["i-b1"], r.plan.surplus["i-b2"] = true, true
+				r.setFate(groupstatus.Remove, "i-b1", "i-b2")
 			}
 			r.plan.groups = append(r.plan.groups, trackedGroup{Ref: short.Ref(), Role: topology.Worker, Min: 1, Changes: c.changes})
 			r.webPod().Placement = c.pod

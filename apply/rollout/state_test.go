@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 var groupA, groupB = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a"}, topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "b"}
@@ -33,15 +34,22 @@ func newRollout(t *testing.T) *rollout {
 	r.in.At = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	r.in.Mode = input.ModeApply
 	r.in.Kubernetes.Nodes.ByInstance = map[string]kube.Node{}
-	r.plan = planSummary{old: map[string]bool{}, digest: "first", hasChanges: true}
+	r.in.Fates = map[string]groupstatus.Fate{}
+	r.plan = planSummary{digest: "first", hasChanges: true}
 	for _, ref := range []topology.Ref{groupA, groupB} {
 		r.plan.groups = append(r.plan.groups, trackedGroup{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, ReplacesInstances: true})
 		for _, id := range []string{"i-" + ref.Name + "1", "i-" + ref.Name + "2"} {
 			r.launch(ref, id, "old")
-			r.plan.old[id] = true
+			r.setFate(groupstatus.Replace, id)
 		}
 	}
 	return r
+}
+
+func (r *rollout) setFate(fate groupstatus.Fate, ids ...string) {
+	for _, id := range ids {
+		r.in.Fates[id] = fate
+	}
 }
 
 func (r *rollout) launch(group topology.Ref, id, template string) {
@@ -97,7 +105,7 @@ func (r *rollout) reconcile(times int) {
 			r.Fatal(err)
 		}
 		r.in.At = r.in.At.Add(time.Minute)
-		_, r.State = advance(newView(r.in, r.plan, r.checks), &record)
+		_, r.State = advance(newView(r.in.WithMachines(record.IsValidated), r.plan, r.checks), &record)
 		r.save()
 	}
 }
@@ -285,7 +293,8 @@ func TestRegressionIsNotAddedToTheBaselineAndAFixMayRollOut(t *testing.T) {
 	r.wantCause("")
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
 
-	r.plan.digest, r.plan.old["i-new"], r.plan.groups[0].Template = "second", true, "fixed"
+	r.plan.digest, r.plan.groups[0].Template = "second", "fixed"
+	r.setFate(groupstatus.Replace, "i-new")
 	r.reconcile(20)
 	r.wantCause("")
 	r.wantWait(groupA, "i-new", "")

@@ -59,9 +59,9 @@ func judgeSubject(v *view, record *Record, problems map[string]Problem, id strin
 	}
 	s.Problem, s.isFailing = problems[id]
 
-	if v.plan.old[id] && record.Baseline.Instances[id] {
+	if v.in.Fates[id].IsOld() && record.Baseline.Instances[id] {
 		s.isUnchanged = instance.Role == topology.Worker && len(record.Addons) == 0
-	} else if v.plan.old[id] {
+	} else if v.in.Fates[id].IsOld() {
 		s.isFromEarlierCommit = !record.Baseline.Templates[instance.Template] || s.isFailing
 	}
 

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // pod returns the pod with this name in the namespace shop.
@@ -46,7 +47,7 @@ func newWideRollout(t *testing.T) *rollout {
 		id := fmt.Sprint("i-a", n)
 		if n > 2 {
 			r.launch(groupA, id, "old")
-			r.plan.old[id] = true
+			r.setFate(groupstatus.Replace, id)
 		}
 		r.create(fmt.Sprint("web-", n), id)
 	}
@@ -217,7 +218,7 @@ func TestAllPodsAreReadUnlessWorkersOnlyBoot(t *testing.T) {
 		"the autoscaler has freed a node":       {happens: func(r *rollout) { r.plan.groups[0].Desired-- }},
 		"a node is draining":                    {happens: func(r *rollout) { r.setDraining(r.in.At) }},
 		"evicted pods have not recovered":       {happens: func(r *rollout) { r.Record.Workloads[webWorkload] = eviction.Entry{Moving: true} }},
-		"a fix replaces the new node":           {happens: func(r *rollout) { r.plan.old["i-new"] = true }},
+		"a fix replaces the new node":           {happens: func(r *rollout) { r.setFate(groupstatus.Replace, "i-new") }},
 		"the change is reverted":                {happens: func(r *rollout) { r.plan.groups[0].IsReverted = true }},
 		"another commit has arrived":            {happens: func(r *rollout) { r.plan.digest = "second" }},
 	} {

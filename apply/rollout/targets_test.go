@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -104,7 +105,7 @@ func TestANewWorkerMustBeHealthyInTheLoadBalancersThatItsGroupServes(t *testing.
 		t.Run(tc.name, func(t *testing.T) {
 			r := newRollout(t)
 			r.in.Balancers = []actual.Balancer{{Ref: shop, Targets: tc.targets, Ports: []int{port}}}
-			r.in.Limits.Owed = map[topology.Ref]int{shop: tc.owed}
+			r.in.Limits.Owed = availability.Owed{shop: {Targets: tc.owed}}
 			if tc.change != nil {
 				tc.change(r)
 			}

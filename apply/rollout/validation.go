@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/apply/eviction"
@@ -19,16 +20,17 @@ type assessment struct {
 	subjects subjects
 }
 
-// listMachines returns [input.Cluster.Machines].
+// listMachines returns [input.Cluster.Machines] with the validation of this reconcile.
 func (a *assessment) listMachines() map[string]groupstatus.Machine {
 	machines := map[string]groupstatus.Machine{}
+	maps.Copy(machines, a.in.Machines)
+
 	for id := range a.instances {
-		watch := a.subjects[id].watch
-		machines[id] = groupstatus.Machine{
-			IsUnvalidated:  !a.record.IsValidated(id),
-			IsWatched:      watch != nil,
-			RunsFailingPod: slices.ContainsFunc(a.ledger.PodsOn(a.node(id).Name), (*kube.Pod).IsCrashing),
-		}
+		machine := machines[id]
+		machine.IsUnvalidated = !a.record.IsValidated(id)
+		machine.IsWatched = a.subjects[id].watch != nil
+		machine.RunsFailingPod = slices.ContainsFunc(a.ledger.PodsOn(a.node(id).Name), (*kube.Pod).IsCrashing)
+		machines[id] = machine
 	}
 	return machines
 }

@@ -150,7 +150,7 @@ func findValidatedVersion(in Input, group topology.AutoScalingGroup, from groups
 
 	for _, instance := range in.InstancesOf(ref) {
 		isKnown := instance.Template != "" && instance.Template == in.ContentOf(ref, instance.TemplateVersion)
-		works := in.ReadinessOf(instance) >= groupstatus.Ready && !in.Machines[instance.ID].IsWatched
+		works := in.Machines[instance.ID].Readiness >= groupstatus.Ready && !in.Machines[instance.ID].IsWatched
 
 		// A node of a template that has failed can be healthy itself.
 		isBlamed := in.IsFromAttempt(instance) && (in.IsRolledBack(ref) || in.Machines[instance.ID].RunsFailingPod)

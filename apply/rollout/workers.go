@@ -121,7 +121,7 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 	for _, instance := range in.InstancesOf(ref) {
 		node := in.Kubernetes.Nodes.ByInstance[instance.ID]
 		isDue := slices.Contains(remove.Instances, instance.ID)
-		waits := !isDue && remove.Reason == action.ForRollout && diff.ContainsInstance(in.Plan.Change(ref).Old, instance)
+		waits := !isDue && remove.Reason == action.ForRollout && in.Fates[instance.ID].IsOld()
 
 		// What Karpenter removes by itself is no part of the rollout.
 		if group.CannotSurge && (instance.IsGone() || (node.Deleting && !isDue)) {

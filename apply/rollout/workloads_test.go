@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 const webWorkload = "shop/Deployment/web"
@@ -131,7 +132,7 @@ func TestDrainKeepsTheLastReplica(t *testing.T) {
 		"the successor waits for this node's replacement": {setup: unschedulable},
 		"this node gets no replacement": {setup: func(r *rollout) {
 			unschedulable(r)
-			r.plan.surplus = map[string]bool{"i-a1": true}
+			r.setFate(groupstatus.Remove, "i-a1")
 		}, keeps: true},
 		"new nodes refuse the pod": {setup: func(r *rollout) {
 			unschedulable(r)

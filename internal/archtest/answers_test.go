@@ -52,7 +52,7 @@ var answers = []struct {
 	},
 	{
 		question: "does the node work?",
-		ask:      "input.Cluster.ReadinessOf",
+		ask:      "groupstatus.Machine.Readiness",
 		name:     "IsUnvalidated",
 		files:    []string{"apply/input/status.go", "apply/rollout/workers.go"},
 	},

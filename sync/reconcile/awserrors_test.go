@@ -26,7 +26,8 @@ var toleratedFailures = map[string]string{
 	`\.readPause`:                      "the result matters only to a step that is about to start a disruption",
 	`\.reviewStoppedWork`:              "it only adds warnings to the plan, and applying reads the same record again",
 	`\.save < .*(Evaluate|RecordDone)`: "the next reconcile saves the drift history",
-	`\.recordDrain < \S+\.drainNode`:   "a control-plane node that is out of service must finish its drain",
+	`\.RecordDrain < \S+\.drainNode`:   "a control-plane node that is out of service must finish its drain",
+	`\.WorkerBalancers < actual\.`:     "it shows as soon as a worker would leave, because the gate reads them again",
 	`Update < \S+\.runOperations`:      "it shows as soon as a node would be replaced without the saved baseline",
 }
 

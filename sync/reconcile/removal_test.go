@@ -97,7 +97,7 @@ func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
 	t.Parallel()
 	for name, interrupt := range map[string]func(*scenario){
 		"a pause":          func(n *scenario) { n.annotate("paused", "we need these workers") },
-		"a revert":         func(n *scenario) { n.commitManifest(small, "reverted") },
+		"a revert":         func(n *scenario) { n.commitManifest(sixWorkers, "reverted") },
 		"a refused commit": func(n *scenario) { n.commitManifest(onSpot(oneWorker, "Master"), "refused") },
 		"a long wait": func(n *scenario) {
 			n.workloads.budget = true
@@ -108,7 +108,7 @@ func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := newScenario(t, small)
+				n := newScenario(t, sixWorkers)
 				n.runWorkloads()
 				n.commitManifest(oneWorker, "fewer")
 				n.until("launches are suspended", time.Hour, func() bool { return len(n.group(workers).SuspendedProcesses) > 0 })

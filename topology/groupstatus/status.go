@@ -55,8 +55,28 @@ const (
 	Validated
 )
 
-// A Machine is the rollout's verdict on one instance. It is zero for one that predates the rollout, and has not failed in it.
+// A Fate says what the plan does with an instance.
+type Fate int
+
+// The fates.
+const (
+	Keep Fate = iota
+	// Replace is for an old instance, and Remove for one that a group which shrinks or is deleted has too many.
+	Replace
+	Remove
+	// ReplaceMembers is for any other instance of a group whose etcd members are being replaced. It may be their successor.
+	ReplaceMembers
+)
+
+// IsOld reports whether the plan lists the instance among those that go.
+func (f Fate) IsOld() bool { return f == Replace || f == Remove }
+
+// A Machine is the verdict on one instance.
 type Machine struct {
+	Readiness Readiness
+	// HasFailed is set if it has had no Ready node for quorate.dev/ready-within.
+	HasFailed bool
+
 	// IsUnvalidated is set for a new instance until it has been healthy several times in a row. Only then does it count as capacity.
 	IsUnvalidated bool
 	// IsWatched is set if it is unvalidated, or has failed since.
