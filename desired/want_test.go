@@ -22,12 +22,12 @@ func TestAGroupLeavesRoomForQuoratesTags(t *testing.T) {
 		wantErr  bool
 	}{
 		{
-			name:     "a group may have 42",
-			resource: topology.AutoScalingGroup{Tags: tags(42)},
+			name:     "a group may have 43",
+			resource: topology.AutoScalingGroup{Tags: tags(43)},
 		},
 		{
-			name:     "a group may not have 43",
-			resource: topology.AutoScalingGroup{Tags: tags(43)},
+			name:     "a group may not have 44",
+			resource: topology.AutoScalingGroup{Tags: tags(44)},
 			wantErr:  true,
 		},
 		{

@@ -619,6 +619,8 @@ func (emptyKopsStore) Stat(context.Context, string) (kopsstore.Object, error) {
 // noControlPlane is an AWS whose control plane cannot be read.
 type noControlPlane struct{ actual.Reader }
 
+func (noControlPlane) WorkerBalancers(context.Context, actual.State) []actual.Balancer { return nil }
+
 func (noControlPlane) ControlPlane(context.Context, topology.Topology, topology.Bindings) (actual.Resources, error) {
 	return actual.Resources{}, errors.New("there is no etcd")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -134,7 +135,7 @@ func observePool(in input.Cluster, ref topology.Ref) Group {
 	ready := 0
 	for _, instance := range topology.ActiveInstances(ref, in.Instances) {
 		node := in.Kubernetes.Nodes.ByInstance[instance.ID]
-		isConsolidated := node.Deleting && !in.Fates[instance.ID].IsOld()
+		isConsolidated := node.Deleting && !diff.ContainsInstance(change.Old, instance)
 		if observeWorker(in, instance).Ready && !isConsolidated {
 			ready++
 		}

@@ -33,6 +33,7 @@ func newRollout(t *testing.T) *rollout {
 	r := &rollout{T: t, stored: []byte("{}")}
 	r.in.At = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	r.in.Mode = input.ModeApply
+	r.in.Kubernetes.Nodes.HasAccess = true
 	r.in.Kubernetes.Nodes.ByInstance = map[string]kube.Node{}
 	r.in.Fates = map[string]groupstatus.Fate{}
 	r.plan = planSummary{digest: "first", hasChanges: true}

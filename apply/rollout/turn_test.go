@@ -130,7 +130,7 @@ func planLineup(t *testing.T, edits []func(*lineup)) (input.Cluster, *rollout.St
 	in = in.WithMode(in.Mode)
 
 	record := rollout.Record{Active: true, Baseline: l.baseline, Validated: map[string]bool{"web-1": true}}
-	return rollout.Advance(in, rollout.Checks{}, record)
+	return rollout.Advance(in.WithMachines(record.IsValidated), rollout.Checks{}, record)
 }
 
 type edits = []func(*lineup)

@@ -54,7 +54,13 @@ var answers = []struct {
 		question: "does the node work?",
 		ask:      "groupstatus.Machine.Readiness",
 		name:     "IsUnvalidated",
-		files:    []string{"apply/input/status.go", "apply/rollout/workers.go"},
+		files:    []string{"apply/input/status.go", "apply/rollout/validation.go", "apply/rollout/workers.go"},
+	},
+	{
+		question: "will it be replaced?",
+		ask:      "input.Cluster.Fates",
+		name:     "ListFates",
+		files:    nil,
 	},
 	{
 		question: "is the group halted?",

@@ -139,7 +139,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption",
 			"apply/input", "apply/quorum", "apply/resource", "condition", "diff", "internal/awsapi", "internal/awscall",
-			"internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "topology",
+			"internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "topology", "topology/groupstatus",
 		},
 		"it removes nodes for all operations, and does not decide which ones go",
 	},
