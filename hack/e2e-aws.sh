@@ -182,7 +182,8 @@ survivors=$(comm -12 <(echo "$instances") <(list_instances))
 step "Checking what the simulator assumes"
 belief delete-tags-needs-no-value 0 query_workers "length(Tags[?Key=='quorate.dev/rolled-from'])"
 belief a-checked-group-still-follows-latest "\$Latest" query_workers LaunchTemplate.Version
-belief a-detached-instance-is-replaced-once 1 query_workers 'length(Instances)'
+belief the-surge-is-taken-back 1 query_workers 'length(Instances)'
+belief scale-in-protection-is-taken-back 0 query_workers 'length(Instances[?ProtectedFromScaleIn])'
 belief a-snapshot-of-an-attached-volume-keeps-its-tags 1 has_snapshots
 belief aws-returns-what-was-written 0 count_plan_changes
 

@@ -19,7 +19,7 @@ import (
 var clusterAutoscaler = flag.String("cluster-autoscaler", "", "path of a build of the cluster autoscaler")
 
 // TestRealAutoscaler runs the scripts in testdata/autoscaler, under the real scheduler and the real cluster autoscaler. Each runs
-// twice, because a group with a target group gets its surge in another way.
+// twice, because a drain waits for the connections of a target group.
 func TestRealAutoscaler(t *testing.T) {
 	t.Parallel()
 	if *clusterAutoscaler == "" {
@@ -31,10 +31,10 @@ func TestRealAutoscaler(t *testing.T) {
 		"kubectl":            testprocess.Path("kubernetes/kubectl"),
 	})
 
-	for _, surge := range []string{"detached", "raised"} {
-		t.Run(surge, func(t *testing.T) {
+	for _, balancer := range []string{"none", "target-group"} {
+		t.Run(balancer, func(t *testing.T) {
 			params := scriptParams(func(env *testscript.Env) error {
-				env.Setenv("SURGE", surge)
+				env.Setenv("BALANCER", balancer)
 				return errors.Join(setup(env), os.CopyFS(filepath.Join(env.WorkDir, "given"), os.DirFS("testdata/autoscaler/given")))
 			})
 			params.Cmds["autoscaled-cluster"] = autoscaledClusterCommand
@@ -60,7 +60,7 @@ func autoscaledClusterCommand(ts *testscript.TestScript, neg bool, args []string
 
 	repositoryCommand(ts, false, []string{"clusters"})
 	ts.Check(ts.Exec("cp", "given/cluster.yaml", "given/quorate.yaml", "clusters"))
-	if ts.Getenv("SURGE") == "raised" {
+	if ts.Getenv("BALANCER") == "target-group" {
 		addTargetGroup(ts, "clusters/cluster.yaml")
 	}
 	pushCommand(ts, false, []string{"clusters", "Add the cluster"})

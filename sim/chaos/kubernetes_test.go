@@ -52,7 +52,7 @@ func (p *phases) intercept(c awssim.Call) awssim.Outcome {
 	p.driver.watch.CheckCall(context.Background(), c, observer.Caller{Name: "service"})
 	if p.driver.watch.Events > before {
 		p.begin(fmt.Sprintf("control-plane node %d", before+1))
-	} else if c.Operation == "DetachInstances" || c.Operation == "TerminateInstanceInAutoScalingGroup" {
+	} else if c.Operation == "SetInstanceProtection" || c.Operation == "TerminateInstanceInAutoScalingGroup" {
 		p.begin("six workers")
 	}
 	return awssim.Proceed

@@ -48,8 +48,7 @@ type plannedStage struct {
 }
 
 type plannedInstance struct {
-	ID      string
-	MayStay bool
+	ID string
 }
 
 // planLedger has the first plans since a cluster was last settled, and what has happened since then.
@@ -178,13 +177,6 @@ func (p plan) announces(i *instance) bool {
 	})
 }
 
-// mayKeep reports whether the plan says of an instance that it may return to its group.
-func (p plan) mayKeep(i *instance) bool {
-	return slices.ContainsFunc(p.Rollout.Stages, func(stage plannedStage) bool {
-		return slices.Contains(stage.Instances, plannedInstance{ID: i.ID, MayStay: true})
-	})
-}
-
 // scalesDownResized reports whether the plan sets the maxSize of a group that others have resized since. Which nodes are then
 // surplus, no plan could know.
 func (p plan) scalesDownResized(g *group) bool {
@@ -239,7 +231,7 @@ func misstatesNodes(c *cluster) string {
 
 	last := plans[len(plans)-1]
 	kept := find(c.instances, func(i *instance) bool {
-		wasToGo := i.launchedAt.Before(last.at) && last.announces(i) && !last.mayKeep(i)
+		wasToGo := i.launchedAt.Before(last.at) && last.announces(i)
 		return wasToGo && i.stays()
 	})
 	if kept != nil && !last.scalesDownResized(kept.group) {

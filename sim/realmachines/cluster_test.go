@@ -137,7 +137,7 @@ func (c *cluster) testRollback(t *testing.T, bad clusterSpec, role, cause string
 	}
 	want := int32(2) // a broken instance and its replacement
 	if role == "node" {
-		want = 1 // the detached worker returns to its group
+		want = 1 // only the surge
 	}
 	if n := c.host.boots.Load() - launched; n != want {
 		t.Errorf("%d instances were launched; want %d", n, want)

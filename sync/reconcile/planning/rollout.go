@@ -169,8 +169,8 @@ func medianReadyDuration(instances []topology.Instance, nodes actual.Nodes, role
 const workerOverhead = 75 * time.Second
 
 // balancerOverhead is what a load balancer adds to each batch, with AWS's defaults for a target group: five health checks, 30 seconds
-// apart, and a deregistration delay of 300 seconds.
-const balancerOverhead = 450 * time.Second
+// apart. The deregistration delay of 300 seconds passes while the next batch boots.
+const balancerOverhead = 150 * time.Second
 
 // isBehindBalancers reports whether the manifests attach a group of workers to a load balancer. Those of Services are not known.
 func isBehindBalancers(group topology.InstanceGroup) bool {
