@@ -127,7 +127,7 @@ func TestRolloutEstimateCountsTheWaitsForALoadBalancer(t *testing.T) {
 		role topology.Role
 		want int
 	}{
-		"a worker waits for health checks and for its connections": {role: topology.Worker, want: 750},
+		"a worker waits for its health checks": {role: topology.Worker, want: 450},
 		"the API's load balancer has short delays":                 {role: topology.ControlPlane, want: 300},
 	} {
 		t.Run(name, func(t *testing.T) {
