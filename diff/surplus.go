@@ -126,12 +126,17 @@ func listNeededZones(group topology.AutoScalingGroup, perZone map[string]int) ma
 	return needed
 }
 
-// findLeftFromSurge returns the instances that a raised group has too many of, once those in c.Old are gone.
+// findLeftFromSurge returns the instances that a raised group has too many of, once it has no old member.
 func (p Policy) findLeftFromSurge(c Change, instances []topology.Instance) (left []OldInstance) {
 	members := topology.ActiveInstances(c.Ref, instances)
-	staying := slices.DeleteFunc(slices.Clone(members), func(instance topology.Instance) bool { return ContainsInstance(c.Old, instance) })
 
-	for _, instance := range SelectLeftFromSurge(staying, p.Extra[c.Ref]-(len(members)-len(staying))) {
+	// While an old member keeps its zone too large, Auto Scaling launches one more instance in another. It would do so again after
+	// each removal of that instance.
+	if slices.ContainsFunc(members, func(instance topology.Instance) bool { return ContainsInstance(c.Old, instance) }) {
+		return nil
+	}
+
+	for _, instance := range SelectLeftFromSurge(members, p.Extra[c.Ref]) {
 		left = append(left, OldInstance{Instance: instance, Reason: "left over from the group's surge", LeftFromSurge: true})
 	}
 	return left

@@ -106,6 +106,11 @@ func TestWhatIsLeftOfASurgeIsRemovedFromTheLargestZone(t *testing.T) {
 			want:      []string{"outdated"},
 		},
 		{
+			name:      "an instance that rebalances the zones stays until the outdated one has gone",
+			instances: []topology.Instance{launch("first", "b", 1), launch("second", "b", 2), launch("third", "a", 3), outdated},
+			want:      []string{"outdated"},
+		},
+		{
 			name:      "a surge that has not launched costs no instance",
 			instances: []topology.Instance{launch("first", "a", 1), launch("second", "a", 2)},
 		},
