@@ -233,13 +233,13 @@ func (c *cluster) recordTargets(b *balancer) {
 	}
 
 	// Quorate may have missed a target that was healthy only briefly.
-	lasting := 0
+	var lasting []*instance
 	for i, current := range b.healthy {
 		switch {
 		case i.isOutOfService(), time.Since(current.to) > gateLag:
 			delete(b.healthy, i)
 		case i.stays() && !current.isOver() && time.Since(latest(current.from, c.checker.blindAt)) > reactionTime:
-			lasting++
+			lasting = append(lasting, i)
 		}
 	}
 
@@ -248,8 +248,24 @@ func (c *cluster) recordTargets(b *balancer) {
 	case c.workersAreDone(), time.Since(c.lostAt(records...)) <= tick:
 		b.mostHealthy = 0
 	default:
-		b.mostHealthy = max(b.mostHealthy, lasting)
+		b.mostHealthy = max(b.mostHealthy, countWithoutSurge(lasting))
 	}
+}
+
+// countWithoutSurge counts instances, but no more of a group than its size. A surge cannot stand in for the nodes of another group.
+func countWithoutSurge(instances []*instance) (count int) {
+	perGroup := map[*group]int{}
+	for _, i := range instances {
+		perGroup[i.group]++
+	}
+
+	for g, members := range perGroup {
+		if !isPool(g.name) {
+			members = min(members, g.size())
+		}
+		count += members
+	}
+	return count
 }
 
 // workersAreDone reports whether no worker is leaving, and none has to.
@@ -269,7 +285,7 @@ func (b *balancer) hasHealthyTarget(i *instance) bool {
 func (c *cluster) recordLeavingTarget(taken *instance) {
 	for _, b := range c.balancers {
 		if b.mostHealthy == 0 && b.hasHealthyTarget(taken) && taken.isOutOfService() {
-			b.mostHealthy = len(slices.DeleteFunc(slices.Clone(c.instances), func(i *instance) bool {
+			b.mostHealthy = countWithoutSurge(slices.DeleteFunc(slices.Clone(c.instances), func(i *instance) bool {
 				return !b.hasHealthyTarget(i) || !i.stays()
 			}))
 		}

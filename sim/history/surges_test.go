@@ -86,7 +86,7 @@ func (g *group) settleCapacity() {
 // needsExtraCanary reports whether the group has launched nothing of its template, and has used its surge or given up a node already.
 func (c *cluster) needsExtraCanary(g *group, size int) bool {
 	hasCanary := c.count(g, func(i *instance) bool { return i.stays() && i.launchedAt.After(g.switchedAt) }) > 0
-	hasBegun := g.raised > 0 || len(g.superseded) > 1 || c.count(g, (*instance).isServing) < size
+	hasBegun := g.raised > 0 || len(g.superseded) > 1 || g.change.risked > 0 || c.count(g, (*instance).isServing) < size
 	return hasBegun && !hasCanary
 }
 
