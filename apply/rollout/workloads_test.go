@@ -91,14 +91,18 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 	for name, c := range map[string]struct {
 		parallel         int
 		earlierReconcile bool
-		next             string
-		want             condition.MessageID
+		// emptyAs is the fate of the node of the earlier drain, if that has ended.
+		emptyAs groupstatus.Fate
+		next    string
+		want    condition.MessageID
 	}{
-		"the same group":             {next: "i-a2"},
-		"another group":              {next: "i-b1", want: condition.OtherGroupDrains},
-		"a drain that began earlier": {next: "i-b1", earlierReconcile: true, want: condition.OtherGroupDrains},
-		"two groups are allowed":     {next: "i-b1", parallel: 2},
-		"a node that is not ready":   {next: "i-b2"},
+		"the same group":                 {next: "i-a2"},
+		"another group":                  {next: "i-b1", want: condition.OtherGroupDrains},
+		"a drain that began earlier":     {next: "i-b1", earlierReconcile: true, want: condition.OtherGroupDrains},
+		"an empty node that is replaced": {next: "i-b1", earlierReconcile: true, emptyAs: groupstatus.Replace},
+		"an empty node that is surplus":  {next: "i-b1", earlierReconcile: true, emptyAs: groupstatus.Remove, want: condition.OtherGroupDrains},
+		"two groups are allowed":         {next: "i-b1", parallel: 2},
+		"a node that is not ready":       {next: "i-b2"},
 	} {
 		r := newRollout(t)
 		r.plan.groups[1].Parallel = c.parallel
@@ -109,6 +113,14 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 			r.setDraining(r.in.At)
 			r.reconcile(1)
 		}
+		if c.emptyAs != groupstatus.Keep {
+			node := r.in.Kubernetes.Nodes.ByInstance["i-a1"]
+			node.DrainedAt = r.in.At
+			r.in.Kubernetes.Nodes.ByInstance["i-a1"] = node
+			r.setFate(c.emptyAs, "i-a1")
+			r.reconcile(1)
+		}
+
 		if got := r.Evictions.ClaimBudget(c.next).MessageID; got != c.want {
 			t.Errorf("%s: ClaimBudget = %q, want %q", name, got, c.want)
 		}
