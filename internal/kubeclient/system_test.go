@@ -109,7 +109,11 @@ func TestKubernetesKeepsAUsersCordonAndTaints(t *testing.T) {
 	if !slices.Contains(stale.Taints, corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}) {
 		t.Errorf("taints of a node from before a restore = %v, want quorate.dev/restored:NoSchedule", stale.Taints)
 	}
-	if n := updateNode(func(n kube.Node) error { return cluster.Cordon(t.Context(), n) }); !n.Tainted || n.Draining.IsZero() {
+	cordon := func(n kube.Node) error {
+		_, err := cluster.Cordon(t.Context(), n)
+		return err
+	}
+	if n := updateNode(cordon); !n.Tainted || n.Draining.IsZero() {
 		t.Errorf("the node is not tainted and draining: %+v", n)
 	}
 	updateNode(func(n kube.Node) error { return cluster.Uncordon(t.Context(), n) })
