@@ -31,10 +31,11 @@ func TestRolloutKeepsCapacitySetByAnAutoscaler(t *testing.T) {
 		proc.converge(t, sim, sixLarge, "large", func(reconcile.Result) {
 			if reconciles++; reconciles == 3 {
 				// An autoscaler adds to the capacity that it sees, which includes the surge.
-				o.mustCall(o.AutoScaling.SetDesiredCapacity(t.Context(), &autoscaling.SetDesiredCapacityInput{
+				_, err := o.AutoScaling.SetDesiredCapacity(t.Context(), &autoscaling.SetDesiredCapacityInput{
 					AutoScalingGroupName: aws.String(workers),
-					DesiredCapacity:      aws.Int32(*o.group(workers).DesiredCapacity + 2),
-				}))
+					DesiredCapacity:      aws.Int32(*o.describeWorkerGroup().DesiredCapacity + 2),
+				})
+				o.must(err)
 			}
 			planned, err := proc.planner(t, clusterOf(t, sixLarge)).Plan(t.Context(), clusterOf(t, sixLarge))
 			o.must(err)
