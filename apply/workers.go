@@ -70,11 +70,10 @@ func (e *executor) startWorkers(ctx context.Context, remove action.RemoveWorkers
 	group, isScalingGroup := remove.Group.(topology.AutoScalingGroup)
 
 	// A drain that began for an earlier commit costs this one its first node all the same.
-	if e.in.Mode.AppliesPlan() && !batch.Group.CanarySpent {
-		if canary := batch.FindCanary(remove, batch.Continue); canary != "" {
-			if err := e.backstops.update(ctx, func(record *ledgerRecord) { record.SpendCanary(e.in.Cluster, ref, canary) }); err != nil {
-				return nil, err
-			}
+	canary := batch.FindCanary(remove, batch.Continue)
+	if canary != "" && e.in.Mode.AppliesPlan() && !batch.Group.CanarySpent {
+		if err := e.backstops.update(ctx, func(record *ledgerRecord) { record.SpendCanary(e.in.Cluster, ref, canary) }); err != nil {
+			return nil, err
 		}
 	}
 
@@ -108,10 +107,8 @@ func (e *executor) startWorkers(ctx context.Context, remove action.RemoveWorkers
 	if err != nil {
 		return nil, err
 	}
-	if len(started) > 0 {
-		if err := e.prepareDrains(ctx, remove, batch, started); err != nil {
-			return nil, err
-		}
+	if err := e.prepareDrains(ctx, remove, batch, started); err != nil {
+		return nil, err
 	}
 
 	if wait = condition.First(refusal, wait); wait.IsSet() {
@@ -155,6 +152,10 @@ func (e *executor) admitWorkers(ctx context.Context, remove action.RemoveWorkers
 
 // prepareDrains proves the way back, and saves all that a later reconcile must know of these drains.
 func (e *executor) prepareDrains(ctx context.Context, remove action.RemoveWorkers, batch rollout.WorkerBatch, ids []string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+
 	ref := remove.Group.Ref()
 	if group, hasTemplate := remove.Group.(topology.AutoScalingGroup); hasTemplate && remove.Reason == action.ForRollout {
 		if err := node.RequireLaunchable(ctx, e.reader, e.in.Bindings, group); err != nil {

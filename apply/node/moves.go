@@ -43,8 +43,9 @@ func (r *replacer) executeMove(ctx context.Context, verb Verb) error {
 		return r.terminateInstance(ctx)
 	case Release:
 		return r.release(ctx)
+	default:
+		return fmt.Errorf("unknown move %q for a control-plane node", verb)
 	}
-	return fmt.Errorf("unknown move %q for a control-plane node", verb)
 }
 
 // markLeaving tags the instance, so that no process takes a node in another zone out of service.

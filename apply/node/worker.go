@@ -133,10 +133,10 @@ func (w Worker) nextToDrain() Move {
 	}
 
 	// A node that is not Ready answers no request, and unmounts no volume.
-	if progress.IsDrained() && !w.Node.Ready {
+	switch {
+	case progress.IsDrained() && !w.Node.Ready:
 		return w.nextToTerminate()
-	}
-	if progress.IsDrained() {
+	case progress.IsDrained():
 		return Move{Wait: w.awaitPostDrainDelay(progress.DrainedAt, w.Now.Add(postDrainDelay))}
 	}
 

@@ -115,9 +115,12 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 
 	runsQuorate := map[string]bool{}
 	for _, pod := range in.Kubernetes.Pods {
-		runsQuorate[pod.Node] = runsQuorate[pod.Node] || (pod.RunsQuorate && pod.Node != "")
+		if pod.RunsQuorate {
+			runsQuorate[pod.Node] = pod.Node != ""
+		}
 	}
 
+	healthy, isDeregistering := summarizeTargets(in.Balancers)
 	for _, instance := range in.InstancesOf(ref) {
 		node := in.Kubernetes.Nodes.ByInstance[instance.ID]
 		isDue := slices.Contains(remove.Instances, instance.ID)
@@ -144,13 +147,8 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 			Blocked:       node.DrainPostponed,
 			Detached:      !instance.Detached.IsZero(),
 			Leaving:       instance.IsGone(),
-		}
-		for _, balancer := range in.Balancers {
-			state := balancer.Targets[instance.ID]
-			described.Deregistering = described.Deregistering || (worker.Draining && state.IsDraining() && !balancer.IsOfService())
-			if state == actual.TargetHealthy {
-				described.Targets++
-			}
+			Targets:       healthy[instance.ID],
+			Deregistering: worker.Draining && isDeregistering[instance.ID],
 		}
 
 		group.Instances = append(group.Instances, described)
@@ -161,6 +159,22 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 }
 
 // findInstance returns the instance with an ID that is known to be in the group.
+// summarizeTargets returns, by instance ID, in how many load balancers it is healthy, and whether an attached one drains its connections.
+func summarizeTargets(balancers []actual.Balancer) (healthy map[string]int, isDeregistering map[string]bool) {
+	healthy, isDeregistering = map[string]int{}, map[string]bool{}
+	for _, balancer := range balancers {
+		for id, state := range balancer.Targets {
+			switch {
+			case state == actual.TargetHealthy:
+				healthy[id]++
+			case state.IsDraining() && !balancer.IsOfService():
+				isDeregistering[id] = true
+			}
+		}
+	}
+	return healthy, isDeregistering
+}
+
 func findInstance(group pace.Group, id string) pace.Instance {
 	return group.Instances[slices.IndexFunc(group.Instances, func(instance pace.Instance) bool { return instance.ID == id })]
 }

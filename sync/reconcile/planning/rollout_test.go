@@ -127,8 +127,8 @@ func TestRolloutEstimateCountsTheWaitsForALoadBalancer(t *testing.T) {
 		role topology.Role
 		want int
 	}{
-		"a worker waits for its health checks": {role: topology.Worker, want: 450},
-		"the API's load balancer has short delays":                 {role: topology.ControlPlane, want: 300},
+		"a worker waits for its health checks":     {role: topology.Worker, want: 450},
+		"the API's load balancer has short delays": {role: topology.ControlPlane, want: 300},
 	} {
 		t.Run(name, func(t *testing.T) {
 			group := topology.AutoScalingGroup{Role: tc.role, TargetGroups: []topology.Ref{{Kind: topology.KindTargetGroup, Name: "shop"}}}
