@@ -413,6 +413,15 @@ func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 			wantWait:  condition.InstancesEnding,
 		},
 		{
+			name:  "a node with a crashing pod goes even before a cordoned one",
+			group: one,
+			instances: []Instance{
+				{ID: "a1", Zone: "a", Old: true, Ready: true, Cordoned: true},
+				{ID: "b1", Zone: "b", Old: true, Ready: true, HasFailingPod: true},
+			},
+			want: Batch{Start: []string{"b1"}},
+		},
+		{
 			name:      "a group without surplus instances is done",
 			group:     one,
 			instances: []Instance{fresh("c1")},

@@ -1,5 +1,10 @@
 package pace
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Retire returns the next batch for removing a group's old instances without replacing them. Up to maxSurge plus
 // maxUnavailable instances, and at least one, are drained and terminated at a time. An empty one no longer counts.
 func Retire(group Group) (batch Batch) {
@@ -14,6 +19,11 @@ func Retire(group Group) (batch Batch) {
 		}
 	}
 
+	// A cordoned node need not go first here, because the group does not count on any of these. Its drain might wait for ever for the
+	// budget that a crashing pod on another has used up.
+	slices.SortStableFunc(state.old, func(a, b Instance) int {
+		return cmp.Compare(boolToInt(b.HasFailingPod && !b.Blocked), boolToInt(a.HasFailingPod && !a.Blocked))
+	})
 	for _, inst := range state.old {
 		if !inst.Draining && len(batch.Start) < free {
 			batch.Start = append(batch.Start, inst.ID)

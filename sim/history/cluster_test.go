@@ -437,6 +437,7 @@ func (c *cluster) observeTakeOuts(by actor) {
 		i.takenOutAt = cmp.Or(i.takenOutAt, time.Now())
 		if isNew && by == byQuorate && i.works() {
 			c.logf("Quorate takes %s out (detached %t, serving %t)", i.name, i.isDetached(), i.isServing())
+			i.group.takenOutAt = time.Now()
 			i.isSurplus = c.isScalingDown(i.group)
 			i.endsSurge = c.isLeftOfSurge(i)
 			c.recordLeavingTarget(i)

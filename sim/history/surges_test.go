@@ -26,6 +26,8 @@ type surge struct {
 	raisedAt, resizedAt time.Time
 	// hasExtraCanary means that it has the first instance of a new template, which may exceed maxSurge.
 	hasExtraCanary bool
+	// takenOutAt is when Quorate last took a working node out of the group.
+	takenOutAt time.Time
 }
 
 // size returns the desired capacity of a group without what Quorate has added for a surge.
@@ -86,7 +88,8 @@ func (g *group) settleCapacity() {
 // needsExtraCanary reports whether the group has launched nothing of its template, and has used its surge or given up a node already.
 func (c *cluster) needsExtraCanary(g *group, size int) bool {
 	hasCanary := c.count(g, func(i *instance) bool { return i.stays() && i.launchedAt.After(g.switchedAt) }) > 0
-	hasBegun := g.raised > 0 || len(g.superseded) > 1 || g.change.risked > 0 || c.count(g, (*instance).isServing) < size
+	hasGivenUpNode := g.takenOutAt.After(g.switchedAt)
+	hasBegun := g.raised > 0 || len(g.superseded) > 1 || hasGivenUpNode || c.count(g, (*instance).isServing) < size
 	return hasBegun && !hasCanary
 }
 
