@@ -88,8 +88,10 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 	unhealthy := ""
 	for id, worker := range r.Workers {
 		state := balancer.Targets[id]
+		mayServe := worker.Ready && !worker.Draining && balancer.MayTarget(r.group)
+
 		switch {
-		case balancer.Err != nil && r.leaves[id] && worker.Ready && !worker.Draining && balancer.MayTarget(r.group):
+		case balancer.Err != nil && r.leaves[id] && mayServe:
 			return wait("cannot be read: " + awscall.Explain(balancer.Err))
 		case state == actual.TargetHealthy && r.leaves[id]:
 			lost++

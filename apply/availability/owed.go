@@ -47,7 +47,8 @@ func (now Observation) advanceOwed(balancer Balancer, owed Owed) input.Owed {
 	for ref, group := range now.Groups {
 		isNew := group.Size == 0 && group.Wanted > 0
 		wasNeverHealthy := (isFirst && !isNew) || slices.Contains(recorded.NeverHealthy, ref)
-		if balancer.IsOfService() && group.Role == topology.Worker && wasNeverHealthy && healthy[ref] == 0 {
+		isRegistered := balancer.IsOfService() && group.Role == topology.Worker
+		if isRegistered && wasNeverHealthy && healthy[ref] == 0 {
 			neverHealthy = append(neverHealthy, ref)
 		}
 	}

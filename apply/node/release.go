@@ -32,7 +32,8 @@ func (r *Remover) KeepForWorkers(remove action.RemoveWorkers, workers []*Worker,
 
 	// Launches stay suspended only while a scale-down is likely to advance soon.
 	isHeld := wait.Who.IsPerson() || wait.Is(condition.WorkersStayFirst, condition.NodesNeeded, condition.TargetsNeeded)
-	if remove.Reason == action.ForScaleDown && r.in.Mode.AppliesPlan() && !r.in.Limits.Stalled && !isOverdue && !isHeld {
+	isStuck := r.in.Limits.Stalled || isOverdue || isHeld
+	if remove.Reason == action.ForScaleDown && r.in.Mode.AppliesPlan() && !isStuck {
 		r.keepSuspended.add(remove.Group.Ref().Name)
 	}
 }

@@ -176,8 +176,9 @@ func (r *Remover) DisableScaleDown(ctx context.Context, groups map[topology.Ref]
 	for _, instance := range r.in.Instances {
 		node, hasNode := r.in.Kubernetes.Nodes.ByInstance[instance.ID]
 		isSet := node.ProtectedAsSurge || node.IsScaleDownDisabled()
-		differs := (groups[instance.Group] && !isSet) || (!groups[instance.Group] && node.ProtectedAsSurge)
-		if hasNode && differs && !r.keepCordoned.has(instance.ID) {
+		isMissing := groups[instance.Group] && !isSet
+		isObsolete := !groups[instance.Group] && node.ProtectedAsSurge
+		if hasNode && (isMissing || isObsolete) && !r.keepCordoned.has(instance.ID) {
 			due = append(due, instance)
 		}
 	}

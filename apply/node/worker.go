@@ -149,7 +149,9 @@ func (w Worker) nextToDrain() Move {
 	keepsPods := len(progress.Kept.All()) > 0
 	isRefused := keepsPods || len(progress.Blocked) > 0
 	isBlocked := progress.BlockedForever || (isRefused && isStalled) || (keepsPods && w.AwaitsFix)
-	if (w.MayPostpone && isBlocked) || (w.Paused && progress.IsStuck()) {
+	letsOthersGoFirst := w.MayPostpone && isBlocked
+	isStuckInPause := w.Paused && progress.IsStuck()
+	if letsOthersGoFirst || isStuckInPause {
 		return Move{Verb: Release}
 	}
 	return Move{Wait: condition.First(w.KeptFor, progress.WaitCondition(w.ID, w.Zone))}

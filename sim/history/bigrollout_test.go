@@ -26,7 +26,7 @@ func TestMaxSurgeSetsThePaceOfDrains(t *testing.T) {
 	withBigCluster(t, shape{workers: 12, surge: 4}, func(t *testing.T, b *bigCluster) {
 		b.rollWithQuorate()
 
-		// The canary's successors stay one step ahead, so the other three may never drain together with them.
+		// The first old node drains while the other three successors still boot, so the four may never drain at the same time.
 		if b.mostDrains < 3 || b.mostDrains > 4 {
 			t.Errorf("%d nodes were drained at once, want 3 or 4", b.mostDrains)
 		}
