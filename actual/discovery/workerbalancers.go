@@ -49,11 +49,7 @@ func (r AWSReader) WorkerBalancers(ctx context.Context, state actual.State) []ac
 		err := fmt.Errorf("list the region's Classic load balancers: %w", listErr)
 		balancers = append(balancers, actual.Balancer{Ref: topology.Given("classic"), Err: err})
 	}
-
-	// A role that may not read the load balancers of Services is in the position of kops, which never reads them.
-	return slices.DeleteFunc(balancers, func(b actual.Balancer) bool {
-		return b.IsOfService() && awscall.Code(b.Err) == "AccessDenied"
-	})
+	return balancers
 }
 
 // maxBalancerReads bounds the requests at one moment. A cluster may have a hundred Services.
