@@ -199,8 +199,14 @@ func TestHowManyInstancesAreReplacedAtOnce(t *testing.T) {
 		{
 			name:      "after the canary the group gets its whole surge",
 			group:     Group{Desired: 3, Raised: 1, Settings: maxSurge(2)},
-			instances: []Instance{old("a1"), old("b1"), old("c1"), fresh("d1")},
+			instances: []Instance{old("a1"), old("b1"), old("c1"), fresh("c2")},
 			want:      Batch{Surge: 2, Start: []string{"a1"}},
+		},
+		{
+			name:      "the last successor waits while it could launch in a zone that has its new instance",
+			group:     Group{Desired: 3, Raised: 1, Settings: maxSurge(2)},
+			instances: []Instance{old("a1"), fresh("a2"), fresh("b2"), old("c1")},
+			want:      Batch{Start: []string{"c1"}},
 		},
 		{
 			name:      "it launches no more than it has old instances",
@@ -211,7 +217,7 @@ func TestHowManyInstancesAreReplacedAtOnce(t *testing.T) {
 		{
 			name:      "an instance whose connections drain does not count against maxSurge",
 			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
-			instances: []Instance{old("a1").deregistering(), old("b1"), fresh("c1")},
+			instances: []Instance{old("a1").deregistering(), old("b1"), fresh("b2")},
 			want:      Batch{Surge: 2, Continue: []string{"a1"}, MayPostpone: []string{"a1"}},
 		},
 		{
@@ -469,6 +475,12 @@ func TestWhichInstancesEndWithoutAReplacement(t *testing.T) {
 			group:     Group{Desired: 2, Raised: 2, Settings: maxSurge(2)},
 			instances: []Instance{old("a1").empty(), old("b1"), fresh("a2"), fresh("b2")},
 			want:      []string{"a1"},
+		},
+		{
+			name:      "it gives the surge back if its successor could launch in a zone that has its new instance",
+			group:     Group{Desired: 3, Raised: 2, Settings: maxSurge(2)},
+			instances: []Instance{old("a1"), fresh("a2"), old("b1").empty(), fresh("b2"), old("c1")},
+			want:      []string{"b1"},
 		},
 		{
 			name:      "the old instances that follow do not count for their zones",

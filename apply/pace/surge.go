@@ -1,6 +1,7 @@
 package pace
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -19,7 +20,49 @@ func (s groupState) wantedSurge(ending []string) int {
 	for _, inst := range due {
 		surge += boolToInt(inst.Deregistering && s.maxSurge > 0)
 	}
-	return max(0, min(surge, len(due)))
+	surge = max(0, min(surge, len(due)))
+
+	// Without any surge, the rollout might never go on.
+	return max(min(surge, 1), surge-s.countRiskyLaunches(surge, ending))
+}
+
+// countRiskyLaunches returns how many of the launches for a surge should wait, because they could leave the zones unbalanced.
+//
+// Auto Scaling launches in any of the smallest zones. Say zone b has its new instance, and zone c still its old one. The last successor
+// may then launch in b, and a healthy node there must be drained to get one in c. Once the old one has left c, only c is the smallest.
+func (s groupState) countRiskyLaunches(surge int, ending []string) int {
+	members, upToDate := map[string]int{}, map[string]int{}
+	launches := s.Desired + surge
+	missing := s.Desired
+	for _, inst := range s.Instances {
+		if inst.isMember() && !slices.Contains(ending, inst.ID) {
+			members[inst.Zone]++
+			upToDate[inst.Zone] += boolToInt(!inst.Old)
+			launches--
+			missing -= boolToInt(!inst.Old)
+		}
+	}
+
+	zones := slices.Sorted(maps.Keys(s.perZone))
+	for ; launches > 0 && len(zones) > 0; launches-- {
+		worst := slices.MinFunc(zones, func(a, b string) int {
+			return cmp.Or(cmp.Compare(members[a], members[b]), cmp.Compare(upToDate[b], upToDate[a]))
+		})
+
+		// The other zones need this many more to come within one of it. Only the last launches cannot be made up for.
+		needed := 0
+		for _, zone := range zones {
+			needed += max(0, upToDate[worst]-upToDate[zone])
+		}
+		if missing <= len(zones) && needed >= missing {
+			return launches
+		}
+
+		members[worst]++
+		upToDate[worst]++
+		missing--
+	}
+	return 0
 }
 
 // listDue returns the old members that still run pods, and so need a successor before they go. It leaves out those in ending.
