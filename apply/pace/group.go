@@ -54,6 +54,8 @@ type Group struct {
 	Instances []Instance
 	Settings  topology.RollingUpdate
 
+	// ExceedsCapacity is true if the group has more members than Auto Scaling wants, and only scale-in protection keeps them.
+	ExceedsCapacity bool
 	// CanarySpent is true if the group has given up a working instance, and no new one has been ready since.
 	CanarySpent bool
 	// NeedsRoom is true if the old instances take no pods, as after a restore of etcd. The first drain might then never end, so

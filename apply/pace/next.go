@@ -61,7 +61,9 @@ func (s groupState) startCanary() (start []string, surge int) {
 		return nil, s.Raised + 1
 	}
 
-	if s.CanarySpent {
+	// If someone lowers the desired capacity from 7 to 3, scale-in protection keeps six old nodes. No canary launches until three have
+	// gone, and they are no loss.
+	if s.CanarySpent && !s.ExceedsCapacity {
 		return nil, 0
 	}
 	return s.startReplacements(s.freeSlots(), 1), 0

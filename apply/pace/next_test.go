@@ -137,6 +137,12 @@ func TestARolloutBeginsWithOneCanary(t *testing.T) {
 			wantWait:  condition.CanaryLost,
 		},
 		{
+			name:      "it does give up one that a lower desired capacity has no room for",
+			group:     Group{Desired: 2, Raised: 2, ExceedsCapacity: true, Settings: maxSurge(1), CanarySpent: true},
+			instances: []Instance{old("a1"), old("b1"), old("a2"), old("b2")},
+			want:      Batch{Start: []string{"a1"}},
+		},
+		{
 			name:      "it does give up a broken one",
 			group:     Group{Desired: 2, Settings: maxUnavailable(1), CanarySpent: true},
 			instances: []Instance{old("a1"), old("b1").notReady()},

@@ -110,7 +110,9 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 
 	// After kops update cluster, protected instances outlast the desired capacity that was raised for them.
 	if !group.CannotSurge {
-		group.Raised = max(0, in.Facts.Desired[ref]-group.Desired, len(topology.ActiveInstances(ref, in.Instances))-group.Desired)
+		members := len(topology.ActiveInstances(ref, in.Instances))
+		group.Raised = max(0, in.Facts.Desired[ref]-group.Desired, members-group.Desired)
+		group.ExceedsCapacity = members > max(in.Facts.Desired[ref], group.Desired)
 	}
 
 	runsQuorate := map[string]bool{}

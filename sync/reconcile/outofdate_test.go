@@ -52,6 +52,33 @@ func TestRolloutKeepsCapacitySetByAnAutoscaler(t *testing.T) {
 	})
 }
 
+// Scale-in protection keeps the old workers, so Auto Scaling launches nothing until Quorate has drained those that are too many.
+func TestRolloutFinishesIfTheCapacityIsLoweredBeforeTheCanaryIsReady(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		withMinSize := strings.NewReplacer("minSize: 6", "minSize: 3")
+		n := newScenario(t, withMinSize.Replace(sixWorkers))
+		setCapacity := func(count int32) {
+			_, err := n.AutoScaling.SetDesiredCapacity(n.Context(), &autoscaling.SetDesiredCapacityInput{
+				AutoScalingGroupName: aws.String(workers),
+				DesiredCapacity:      &count,
+			})
+			n.must(err)
+		}
+		setCapacity(6)
+		advance(5 * time.Minute)
+
+		n.commitManifest(withMinSize.Replace(sixLarge), "large")
+		n.until("the group surges", time.Hour, func() bool { return *n.describeWorkerGroup().DesiredCapacity > 6 })
+		setCapacity(3)
+		n.until("the rollout is done", 2*time.Hour, n.isConverged)
+
+		if got := n.versions(workers)[0]; got != "2 [2 2 2]" {
+			t.Errorf("worker versions = %s, want three workers of version 2", got)
+		}
+	})
+}
+
 // A new launch template version with identical content does not make instances outdated, even if their group is pinned to it.
 func TestIdenticalTemplateVersionReplacesNothing(t *testing.T) {
 	t.Parallel()
