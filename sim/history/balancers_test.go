@@ -205,6 +205,31 @@ func failHealthChecks(c *cluster, minutes string) {
 	oldest.unhealthyUntil = time.Now().Add(asDuration(minutes))
 }
 
+// crowdApplication moves all pods of the application to one node, as the scheduler may after the others were full.
+func crowdApplication(c *cluster, _ string) {
+	pods := c.kube.readyPods()
+	if len(pods) == 0 || c.kube.cordoned[pods[0]] {
+		return
+	}
+
+	others := slices.DeleteFunc(c.kube.Nodes(), func(node corev1.Node) bool { return node.Name == pods[0] || node.Spec.Unschedulable })
+	setUnschedulable := func(value bool) {
+		for _, node := range others {
+			c.kube.UpdateNode(node.Name, func(node *corev1.Node) { node.Spec.Unschedulable = value })
+		}
+	}
+
+	c.logf("the application's pods move to %s", pods[0])
+	setUnschedulable(true)
+	for _, pod := range c.kube.Pods(appNamespace) {
+		if pod.Spec.NodeName != pods[0] {
+			c.kube.DeletePod(pod.Namespace, pod.Name)
+		}
+	}
+	c.kube.RunControllers()
+	setUnschedulable(false)
+}
+
 func (c *cluster) isRegistered(arn string, i *instance) bool {
 	state := c.region.TargetState(arn, i.ID)
 	return state != "" && state != "draining"

@@ -106,6 +106,13 @@ var aims = []aim{
 		events:  []string{"1 revert 18", "3 revert 18", "unhealthy-target 35", "bad-target 35", "rename 35", "scale-down=nodes 18"},
 		weight:  8,
 	},
+	{ // A Service's last target is on a node that is to be replaced.
+		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers)`),
+		trait:   "local-service",
+		moments: []string{"switch", "launch"},
+		events:  []string{"crowd 35"},
+		weight:  8,
+	},
 	{ // Others change a group that is raised for a surge.
 		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers)`),
 		moments: []string{"join", "take-out", "termination"},

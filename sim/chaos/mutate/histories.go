@@ -127,7 +127,7 @@ var workerGatePromises = []promise{
 	{
 		name:  "the worker gate keeps a Service's last target",
 		rule:  "targets",
-		needs: `with=local-service.* ` + rollsWorkers,
+		needs: `with=local-service.* crowd`,
 		edits: []edit{never(workerGate, "case left == 0 && balancer.Pods > 1:")},
 	},
 	{
