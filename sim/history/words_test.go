@@ -66,9 +66,10 @@ var traits = []trait{
 	{name: "static-pool", edit: addPool(2, 3)},
 }
 
-// widenBatches gives the main workers enough nodes and surge for three drains at once.
+// widenBatches gives the main workers enough nodes and surge for three drains at once. If one may be unavailable, two may.
 func widenBatches(s *spec) {
 	s.Surge = 3
+	s.Unavailable *= 2
 	s.edit("nodes", func(g *groupSpec) {
 		g.Min = 5
 		g.Max = 8

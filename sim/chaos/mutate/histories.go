@@ -188,8 +188,8 @@ var rolloutPromises = []promise{
 	{
 		name:  "a single node goes first",
 		rule:  "canary",
-		needs: `fast-roll.*=(nodes|workers)`,
-		edits: []edit{runAfter("apply/pace/next.go", "startCanary() (start []string, surge int) {", "return nil, s.maxSurge")},
+		needs: `(no-surge|fast-roll) with=wide .*` + rollsWorkers,
+		edits: []edit{{"apply/pace/next.go", "case state.canaryReady:", "case state.canaryReady || MISSING:"}},
 	},
 	{
 		name:  "the control plane goes before the workers",
