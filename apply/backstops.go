@@ -103,6 +103,14 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 	return nil
 }
 
+// rememberSurge copies a surge tag to the group's status. If kops deleted the tag before the next observation, the surge would pass
+// for the group's size, and stay.
+func (e *executor) rememberSurge(group topology.Ref, surge groupstatus.Surge) {
+	e.backstops.use(func(record *ledgerRecord) {
+		record.statuses = record.statuses.WithTag(group, topology.TagSurge, surge.String())
+	})
+}
+
 // restoreMarks writes the marks again that kops has deleted. If it returns a repair, the plan was made without them, and must not
 // be applied.
 func (e *executor) restoreMarks(ctx context.Context) []Repair {

@@ -91,6 +91,7 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 		Gate:       e.workerGate,
 		Now:        cfg.Now,
 		Log:        in.Log,
+		OnSurge:    e.rememberSurge,
 	}, in.Cluster)
 
 	e.gate = &quorum.Gate{

@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Kubernetes drains nodes; [kubeclient.Cluster] implements it.
@@ -61,6 +62,8 @@ type Config struct {
 	Gate       *availability.Gate
 	Log        *slog.Logger
 	Now        func() time.Time
+	// OnSurge is called when a group's surge tag has been written.
+	OnSurge func(topology.Ref, groupstatus.Surge)
 }
 
 // A Remover removes the nodes of one cluster during one reconcile. Each method does as much as is possible now, and returns a

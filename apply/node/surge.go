@@ -136,6 +136,7 @@ func (r *Remover) recordSurge(ctx context.Context, live asgtypes.AutoScalingGrou
 	if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
 		return fmt.Errorf("record the surge: %w", err)
 	}
+	r.cfg.OnSurge(group.Ref(), surge)
 	return nil
 }
 
