@@ -237,24 +237,17 @@ func (c *churner) crashBriefly() {
 	c.crashing.Store(pod.Name, time.Now().Add(time.Duration(20+c.random.IntN(80))*time.Second))
 }
 
-// crashForGood breaks a ready pod of an application with many replicas. It spares the pods that docs/reference/exceptions.md#workloads
-// says stop a rollout: those of a small application, which may use up its budget, and the first ones on the new nodes.
+// crashForGood breaks a ready pod of an application with many replicas. That of a small one may use up its budget, or be the only one
+// on the new nodes. docs/reference/exceptions.md#workloads says that both stop a rollout.
 func (c *churner) crashForGood() {
-	isOnNewNode := func(pod corev1.Pod) bool {
-		return !slices.ContainsFunc(c.old, func(i *instance) bool { return i.ID == pod.Spec.NodeName })
+	// A successor that crashes seconds after its start cannot be told from one that does not run.
+	hasNotRun := func(pod corev1.Pod) bool {
+		return !kubesim.IsPodReady(pod) || time.Since(pod.CreationTimestamp.Time) < 2*time.Minute
 	}
 
 	for {
-		pods := slices.DeleteFunc(c.listPods(c.random.IntN(len(c.applications))), func(pod corev1.Pod) bool { return !kubesim.IsPodReady(pod) })
-		if len(pods) < 20 {
-			continue
-		}
-
-		pod := pick(c.random, pods)
-		clearsNewNodes := func(other corev1.Pod) bool {
-			return isOnNewNode(other) && pod.CreationTimestamp.Sub(other.CreationTimestamp.Time) > 2*time.Minute
-		}
-		if !isOnNewNode(pod) || slices.ContainsFunc(pods, clearsNewNodes) {
+		if pods := slices.DeleteFunc(c.listPods(c.random.IntN(len(c.applications))), hasNotRun); len(pods) >= 20 {
+			pod := pick(c.random, pods)
 			c.logf("%s crashes for good on %s", pod.Name, pod.Spec.NodeName)
 			c.crashing.Store(pod.Name, time.Now().Add(24*time.Hour))
 			return
