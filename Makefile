@@ -179,7 +179,9 @@ bin/release/nfpm: hack/tools/nfpm/go.mod hack/tools/nfpm/go.sum
 	go build -C hack/tools/nfpm -ldflags '-s -w' -o $(CURDIR)/bin/release/ tool
 	touch $@
 
+# The newest patch of go.mod's version of Go has the security fixes, whichever is installed.
 .PHONY: release
+release: export GOTOOLCHAIN = go$(shell GOTOOLCHAIN=local go list -m -f '{{.Version}}' go@patch)+auto
 release: build $(PROGRAMS) $(if $(LINUX),image) $(HELM) bin/release/nfpm ## Make all files of a release of VERSION in dist/release; PLATFORMS='linux/amd64' makes fewer
 	hack/release/build.sh '$(VERSION)' $(PLATFORMS)
 
