@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -128,7 +130,7 @@ func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag
 	}
 	defer out.Body.Close()
 
-	data, err := io.ReadAll(out.Body)
+	data, err := io.ReadAll(http.MaxBytesReader(nil, out.Body, kopsstore.MaxObject))
 	if err != nil {
 		return "", "", fmt.Errorf("download %s: %w", location, err)
 	}

@@ -123,7 +123,9 @@ func (s *serviceClient) getClusters(ctx context.Context, into any) error {
 	if response.StatusCode != http.StatusOK {
 		return explainResponse(response)
 	}
-	if err := json.NewDecoder(response.Body).Decode(into); err != nil {
+
+	const maxResponseBytes = 64 << 20 // a fleet's statuses have a few megabytes
+	if err := json.NewDecoder(http.MaxBytesReader(nil, response.Body, maxResponseBytes)).Decode(into); err != nil {
 		return fmt.Errorf("decode the response: %w", err)
 	}
 	return nil

@@ -75,7 +75,7 @@ func TestForwardedRequestIsLocalOnlyFromLoopbackWithTheSecret(t *testing.T) {
 		{"10.0.0.8:4711", "secret", "10.0.0.7:4711"},
 	} {
 		standby.forwardTo(strings.TrimPrefix(remote.URL, "http://"), c.secret)
-		r, w := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+		r, w := httptest.NewRequest(http.MethodGet, "http://localhost/", nil), httptest.NewRecorder()
 		r.RemoteAddr = c.from
 		standby.ServeHTTP(w, r)
 		if got := w.Body.String(); got != c.want {

@@ -33,7 +33,7 @@ func withUser(r *http.Request, u user) *http.Request {
 func requireLoopback(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !slices.Contains(publicPaths, r.URL.Path) && !netutil.IsLocal(r) {
-			const message = "Without sign-in, the UI is only served to localhost. " +
+			const message = "Without sign-in, the UI is only served to localhost, and not through a proxy. " +
 				"Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md."
 			http.Error(w, message, http.StatusForbidden)
 			return

@@ -28,7 +28,6 @@ func (c Config) operatorAction(urls links, available bool, act func(r *http.Requ
 			return
 		}
 
-		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		err := act(r, cluster)
 		switch {
 		case errors.Is(err, errNoReason):

@@ -124,6 +124,13 @@ func (b *Board) SetStatus(s status.Status, commit, lastChange Commit) {
 	b.notifyChangeLocked()
 }
 
+// Status returns the status that is shown for a cluster.
+func (b *Board) Status(cluster string) status.Status {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.clusterLocked(cluster).Status
+}
+
 // SetPause sets the pause to show for a cluster. pause is nil if the cluster is not paused.
 func (b *Board) SetPause(cluster string, pause *state.Pause) {
 	b.mu.Lock()

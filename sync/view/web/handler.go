@@ -64,6 +64,7 @@ func Handler(cfg Config) http.Handler {
 	handler := authorize(mux)
 	handler = http.NewCrossOriginProtection().Handler(handler)
 	handler = cfg.requireKnownHost(handler)
+	handler = http.MaxBytesHandler(handler, maxFormBytes)
 	return withSecurityHeaders(handler)
 }
 

@@ -16,7 +16,7 @@ func TestWithoutSignInOnlyTwoAddressesAreOperators(t *testing.T) {
 		"[::ffff:127.0.0.6]:4711": http.StatusForbidden,
 		"10.9.0.2:4711":           http.StatusForbidden,
 	} {
-		request := httptest.NewRequest(http.MethodPost, "/clusters/ha.example.com/resume", nil)
+		request := httptest.NewRequest(http.MethodPost, "http://localhost/clusters/ha.example.com/resume", nil)
 		request.RemoteAddr = from
 		response := httptest.NewRecorder()
 
@@ -24,5 +24,32 @@ func TestWithoutSignInOnlyTwoAddressesAreOperators(t *testing.T) {
 		if response.Code != want {
 			t.Errorf("from %s: status = %d, want %d", from, response.Code, want)
 		}
+	}
+}
+
+func TestAForwardedRequestIsNeverLocal(t *testing.T) {
+	tests := []struct {
+		name, host, header string
+	}{
+		{name: "the proxy names its client", host: "localhost", header: "X-Forwarded-For"},
+		{name: "the proxy uses the standard header", host: "127.0.0.1:8081", header: "Forwarded"},
+		{name: "the proxy only passes on the public name", host: "quorate.example.com"},
+	}
+
+	handler := requireLoopback(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			request := httptest.NewRequest(http.MethodPost, "http://"+tt.host+"/clusters/ha.example.com/pause", nil)
+			request.RemoteAddr = "127.0.0.1:4711"
+			if tt.header != "" {
+				request.Header.Set(tt.header, "203.0.113.7")
+			}
+
+			response := httptest.NewRecorder()
+			handler.ServeHTTP(response, request)
+			if response.Code != http.StatusForbidden {
+				t.Errorf("status = %d, want %d", response.Code, http.StatusForbidden)
+			}
+		})
 	}
 }

@@ -82,7 +82,7 @@ func (a *authenticator) discoverProvider(ctx context.Context) (*oidc.Provider, e
 // does not follow the redirect of a POST, which carries the client secret.
 func withProviderClient(ctx context.Context) context.Context {
 	return oidc.ClientContext(ctx, &http.Client{
-		Transport: netutil.Transport,
+		Transport: limitedTransport{},
 		Timeout:   10 * time.Second,
 		CheckRedirect: func(_ *http.Request, via []*http.Request) error {
 			if via[0].Method == http.MethodPost {
@@ -91,6 +91,20 @@ func withProviderClient(ctx context.Context) context.Context {
 			return nil
 		},
 	})
+}
+
+// maxProviderBytes bounds a response of the identity provider. Its keys and its configuration have a few kilobytes.
+const maxProviderBytes = 1 << 20
+
+// limitedTransport bounds the responses that the OIDC library reads whole.
+type limitedTransport struct{}
+
+func (limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := netutil.Transport.RoundTrip(request)
+	if err == nil {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxProviderBytes)
+	}
+	return response, err
 }
 
 // oauthConfig returns the OAuth 2.0 client configuration, with the current client secret.

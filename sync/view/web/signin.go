@@ -143,14 +143,14 @@ func (a *authenticator) handleCallback(w http.ResponseWriter, r *http.Request) {
 	a.mu.Unlock()
 
 	a.setCookie(w, sessionCookie, id, sessionLifetime)
-	a.deleteCookie(w, attemptCookiePrefix+r.FormValue("state"))
+	a.deleteCookie(w, attemptCookiePrefix+r.URL.Query().Get("state"))
 	http.Redirect(w, r, a.Link(returnPath), http.StatusFound)
 }
 
 // finishSignIn exchanges the authorization code for an ID token. It returns the token's user and the path that startSignIn
 // saved.
 func (a *authenticator) finishSignIn(r *http.Request) (signedIn user, returnPath string, err error) {
-	state := r.FormValue("state")
+	state := r.URL.Query().Get("state")
 	if state == "" {
 		return user{}, "", errUnknownAttempt
 	}
@@ -160,15 +160,15 @@ func (a *authenticator) finishSignIn(r *http.Request) (signedIn user, returnPath
 	}
 	verifier, escapedPath, _ := strings.Cut(cookie.Value, ".")
 
-	if refused := r.FormValue("error"); refused != "" {
-		return user{}, "", fmt.Errorf("the identity provider says %s", cmp.Or(r.FormValue("error_description"), refused))
+	if refused := r.URL.Query().Get("error"); refused != "" {
+		return user{}, "", fmt.Errorf("the identity provider says %s", cmp.Or(r.URL.Query().Get("error_description"), refused))
 	}
 
 	client, err := a.oauthConfig(r.Context())
 	if err != nil {
 		return user{}, "", err
 	}
-	token, err := client.Exchange(withProviderClient(r.Context()), r.FormValue("code"), oauth2.VerifierOption(verifier))
+	token, err := client.Exchange(withProviderClient(r.Context()), r.URL.Query().Get("code"), oauth2.VerifierOption(verifier))
 	if err != nil {
 		return user{}, "", fmt.Errorf("the identity provider does not confirm the sign-in: %w", err)
 	}

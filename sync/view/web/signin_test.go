@@ -84,6 +84,22 @@ func TestBearerTokenGrantsAccessByGroup(t *testing.T) {
 	}
 }
 
+func TestAStrangersUploadIsNotRead(t *testing.T) {
+	h, _ := newHealthy(t)
+	signIn := &SignIn{Issuer: "http://127.0.0.1:1", ClientID: "quorate"}
+	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), SignIn: signIn})
+
+	const size = 10 * maxFormBytes
+	body := strings.NewReader("--b\r\nContent-Disposition: form-data; name=\"f\"; filename=\"f\"\r\n\r\n" + strings.Repeat("x", size))
+	request := httptest.NewRequest(http.MethodPost, "http://localhost/signin", body)
+	request.Header.Set("Content-Type", "multipart/form-data; boundary=b")
+	handler.ServeHTTP(httptest.NewRecorder(), request)
+
+	if read := size - body.Len(); read > maxFormBytes {
+		t.Errorf("the handler has read %d bytes, want at most %d", read, maxFormBytes)
+	}
+}
+
 // After a restart, all open pages sign in at the same time.
 func TestConcurrentSignInsFromTwoPages(t *testing.T) {
 	provider := &oidctest.Server{}
