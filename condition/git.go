@@ -186,6 +186,12 @@ var (
 		explanation: "Only the latest commit of an open pull request is planned.",
 	})
 
+	ApprovalsWithdrawn = CodeCommitSuperseded.define("ApprovalsWithdrawn", message{
+		actor:       Service,
+		text:        "withdrawn: the pull request was closed, or got another base branch",
+		explanation: "The base branch may change meanwhile, so a pull request that is reopened is judged and approved again.",
+	})
+
 	NeverApproved = CodeCommitSuperseded.define("NeverApproved", message{
 		actor:       Service,
 		text:        "never approved: the pull request was merged, closed or updated",

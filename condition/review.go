@@ -71,8 +71,16 @@ var (
 		actor:  Reviewer,
 		text:   "{subject} needs {needed}, and has {has}",
 		remedy: "approve the pull request",
-		explanation: "An approval counts if it is for the current manifests and rules of the pull request, and from a user with " +
+		explanation: "An approval counts if it is for the current edits of the pull request, and from a user with " +
 			"write access who is not its author.",
+	})
+
+	ApprovalNotCounted = CodeApprovalsMissing.define("ApprovalNotCounted", message{
+		actor:  Reviewer,
+		text:   "{subject} needs {needed}, and has {has}; not counted: {ignored}",
+		remedy: "ask a reviewer",
+		explanation: "A reviewer must have write access, and be named by the rule or be a direct member of its team. The author and bots " +
+			"do not count. An approval ends when the pull request's edits change, or have reached the branch.",
 	})
 
 	ApprovalOutdated = CodeApprovalsMissing.define("ApprovalOutdated", message{

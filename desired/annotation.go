@@ -2,6 +2,7 @@ package desired
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,6 +21,8 @@ type annotation struct {
 	valueDoc string
 	// description documents the annotation's effect, in Markdown.
 	description string
+	// actsOnAWS is set if its effect depends on what AWS has, so that no comparison of two commits shows it.
+	actsOnAWS bool
 }
 
 // clusterAnnotations and groupAnnotations are all annotations that Cluster and InstanceGroup documents
@@ -40,6 +43,7 @@ var (
 			validate:    validateBool,
 			valueDoc:    "`true` (default), `false`",
 			description: "Set to `false` to keep resources that you remove from the manifests",
+			actsOnAWS:   true,
 		},
 		alarmsTopic: {
 			validate:    validateTopicARN,
@@ -59,6 +63,7 @@ var (
 			valueDoc: "`fix` or `report`, optionally per risk class: `\"fix, rolling=report, destructive=report\"`",
 			description: "Sets what Quorate does when AWS is changed outside Git ([drift](../how-to/correct-drift.md)). " +
 				"Default: `fix`, unless the correction would leave fewer workers",
+			actsOnAWS: true,
 		},
 		driftSchedule: {
 			validate: validateDriftSchedule,
@@ -72,6 +77,7 @@ var (
 			valueDoc: "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
 			description: "Marks resources that another team manages. Quorate only compares them, or ignores them " +
 				"([ownership](../how-to/share-a-cluster.md#leave-resources-to-another-team))",
+			actsOnAWS: true,
 		},
 		removeUnmanaged: {
 			validate: validateUnmanagedPatterns,
@@ -79,6 +85,7 @@ var (
 			description: "Lists AWS resources that were added outside Git and that Quorate should remove. " +
 				"`exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none " +
 				"([ownership](../how-to/share-a-cluster.md#remove-something-that-is-unmanaged))",
+			actsOnAWS: true,
 		},
 
 		verifyBackups: {
@@ -128,6 +135,7 @@ var (
 			valueDoc: "versions: `\"1.32.9,1.33.5\"`",
 			description: "Sets the intermediate versions of an upgrade across several Kubernetes minor versions. " +
 				"Default: the patch versions that the kops channel recommends",
+			actsOnAWS: true,
 		},
 
 		replaceVolume: {
@@ -135,12 +143,14 @@ var (
 			valueDoc: "ids: `\"vol-0a1b2c3d\"`",
 			description: "Gives the etcd member on this volume a new, empty one, which it fills from the other members. " +
 				"It acts once, and keeps the old volume ([replace an etcd member](../how-to/replace-an-etcd-member.md))",
+			actsOnAWS: true,
 		},
 		restoreAnnotation: {
 			validate: validateRestore,
 			valueDoc: "a backup of etcd main, or a time: `\"2026-11-21T22:00:00Z\"`",
 			description: "Restores etcd from that backup, or from the last one before that time. It needs a confirmation " +
 				"([restoring](../how-to/restore-etcd.md))",
+			actsOnAWS: true,
 		},
 		allowDowntime: {
 			validate: validateBool,
@@ -158,6 +168,7 @@ var (
 			validate:    validateNotBlank,
 			valueDoc:    "any new text: `\"CVE-2026-1234\"`",
 			description: "Resolves the image name of every group to an AMI again, once ([images](../how-to/update-images.md))",
+			actsOnAWS:   true,
 		},
 		followImage: {
 			validate: validateBool,
@@ -239,6 +250,22 @@ var (
 		},
 	}
 )
+
+// FindEditedInstruction returns an annotation that differs between two versions of a cluster, and whose effect depends on what AWS has.
+// For example, the end of quorate.dev/prune: "false" deletes whatever earlier commits have left behind. It returns "" if there is none.
+func FindEditedInstruction(before, after Cluster) string {
+	old, edited := before.Annotations(), after.Annotations()
+	for _, name := range slices.Sorted(maps.Keys(clusterAnnotations)) {
+		key := annotationPrefix + name
+		differs := func(owner string) bool { return old[owner][key] != edited[owner][key] }
+		owners := slices.AppendSeq(slices.Collect(maps.Keys(old)), maps.Keys(edited))
+
+		if clusterAnnotations[name].actsOnAWS && slices.ContainsFunc(owners, differs) {
+			return key
+		}
+	}
+	return ""
+}
 
 // annotationValue returns the value of an annotation of the Cluster document, given its name without the prefix.
 func (m manifest) annotationValue(name string) string {

@@ -2,6 +2,7 @@ package desired
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -67,6 +68,22 @@ func (c Cluster) SketchRequest(account string) rendering.Request {
 				RootDevice:   rendering.DefaultRootDevice,
 				Architecture: m.guessArchitecture(group),
 			}
+		}
+	}
+	return request
+}
+
+// PreviewRequest is like [Cluster.SketchRequest], and also asks for the user data and the files.
+func (c Cluster) PreviewRequest(account string) rendering.Request {
+	request := c.SketchRequest(account)
+	request.WithFiles = true
+
+	// Instances boot with the name and the addresses of the API's load balancer. Their placeholders must change when those would.
+	if balancer := c.manifest.apiBalancer(); balancer != nil {
+		request.LoadBalancer.Classic = balancer.Class == classClassic
+		request.LoadBalancer.DNSName = strings.ToLower(balancer.Class) + ".placeholder.invalid"
+		for i := range cmp.Or(len(balancer.Subnets), len(request.Account.Zones)) {
+			request.LoadBalancer.Addresses = append(request.LoadBalancer.Addresses, fmt.Sprintf("198.18.0.%d", i+1))
 		}
 	}
 	return request

@@ -41,8 +41,6 @@ type Change struct {
 
 	// Want is nil for Delete, and Have is nil for Create.
 	Want, Have topology.Resource
-	// OmittedSettings are the paths that [Change.Settings] leaves out. Only [Change.Split] sets them.
-	OmittedSettings []string
 }
 
 // Partial returns the in-place change from c.Have to want, which is an intermediate state between c.Have and c.Want.

@@ -198,29 +198,6 @@ func TestAPlanHasEveryRiskOfEachChange(t *testing.T) {
 	}
 }
 
-func TestACostTagDoesNotOwnTheRiskOfALabelThatNodesAreLosing(t *testing.T) {
-	group := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker}
-	relabelTo := func(template string) Plan {
-		return Plan{Changes: []Change{{
-			Ref:            group.Ref(),
-			Effect:         InPlace,
-			Want:           group,
-			Have:           group,
-			Fields:         []FieldChange{{Path: RelabelField, Want: template, Effect: InPlace}},
-			OutdatedLabels: []string{topology.TagLabelPrefix + "team"},
-		}}}
-	}
-
-	own, pending := Attribute(relabelTo("with a cost tag"), relabelTo("without it"))
-
-	if got := own.Risk(); got != RiskInPlace {
-		t.Errorf("own risk = %s, want %s", got, RiskInPlace)
-	}
-	if got := pending.Risk(); got != RiskRolling {
-		t.Errorf("pending risk = %s, want %s", got, RiskRolling)
-	}
-}
-
 func TestParseRiskRoundTrips(t *testing.T) {
 	for r := RiskNothing; r <= RiskDestructive; r++ {
 		if got, err := ParseRisk(r.String()); got != r || err != nil {

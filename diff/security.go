@@ -28,15 +28,23 @@ type SecurityFinding struct {
 const maxSummary = 100
 
 // ClassifySecurity sets [Plan.Security] to the security findings between the applied and the wanted manifests, according to a
-// table of sensitive fields (securityrules.go). If applied has no Cluster document, the cluster is new, and fields that every new
-// cluster sets, such as its network and images, are not reported.
-func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
+// table of sensitive fields (securityrules.go). If applied has no Cluster document, the cluster is new. Fields that every new cluster
+// sets, such as its network and images, are then reported only if all of peers have a safer value.
+func (p *Plan) ClassifySecurity(applied, wanted Manifests, peers ...Manifests) {
 	have := parseManifests(applied)
 	want := parseManifests(wanted)
 
-	findings := classifyCluster(have, want)
+	existing := []parsedManifests{have}
+	if have.cluster == nil {
+		existing = nil
+		for _, peer := range peers {
+			existing = append(existing, parseManifests(peer))
+		}
+	}
+
+	findings := classifyCluster(have, want, existing)
 	for _, name := range slices.Sorted(maps.Keys(want.groups)) {
-		findings = append(findings, classifyGroup(name, have, want)...)
+		findings = append(findings, classifyGroup(name, have, want, existing)...)
 	}
 	if have.cluster != nil {
 		findings = append(findings, classifyKeyPairs(p.Changes)...)
@@ -56,10 +64,18 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	p.Security = findings
 }
 
-func classifyCluster(have, want parsedManifests) []SecurityFinding {
-	isNew := have.cluster == nil
-	c := classifier{kind: kindCluster, title: kindCluster, isNew: isNew, newCluster: isNew}
-	return c.classifyDocument(have.cluster, want.cluster)
+// classifyCluster returns the findings for the Cluster document. A new one is compared with those of the existing clusters.
+func classifyCluster(have, want parsedManifests, existing []parsedManifests) []SecurityFinding {
+	c := classifier{kind: kindCluster, title: kindCluster, newCluster: have.cluster == nil}
+	if have.cluster != nil {
+		return c.classifyDocument(have.cluster, want.cluster)
+	}
+
+	var peers []peer
+	for _, cluster := range existing {
+		peers = append(peers, peer{document: cluster.cluster, cluster: cluster})
+	}
+	return c.classifyNew(want.cluster, peers)
 }
 
 // classifyLastBastion returns a finding if the last bastion group is removed. kops then admits sshAccess to every node instead.
@@ -114,33 +130,52 @@ func shortenSummary(summary string) string {
 	return string(line[:maxSummary-1]) + "…"
 }
 
-// classifyGroup returns the findings for one instance group. A new group is compared with the existing group of the same role
-// that yields the fewest findings, because a copy of an existing group grants nothing new.
-func classifyGroup(name string, have, want parsedManifests) []SecurityFinding {
-	group := want.groups[name]
-	before, exists := have.groups[name]
+// classifyGroup returns the findings for one instance group. A new one is compared with the groups of its role in the existing clusters.
+func classifyGroup(name string, have, want parsedManifests, existing []parsedManifests) []SecurityFinding {
 	c := classifier{
 		kind:       kindGroup,
 		title:      kindGroup + " " + name,
 		owner:      name,
-		isNew:      !exists,
 		newCluster: have.cluster == nil,
 		have:       have,
 		want:       want,
 	}
-	if exists {
+
+	group := want.groups[name]
+	if before, exists := have.groups[name]; exists {
 		return c.classifyDocument(before, group)
 	}
+	return c.classifyNew(group, listPeerGroups(group, existing))
+}
 
-	fewest := c.classifyDocument(nil, group)
-	for _, other := range slices.Sorted(maps.Keys(have.groups)) {
-		peer := have.groups[other]
-		if stringAt(peer, "spec", "role") != stringAt(group, "spec", "role") {
+// ClassifyCorrections adds a security finding for each change of the drifted resources that can widen access. A correction edits no
+// manifest, but it can undo what an operator has closed during an incident.
+func (p *Plan) ClassifyCorrections(drifted []topology.Ref) {
+	for _, change := range p.Changes {
+		category, controlsAccess := correctionCategories[change.Ref.Kind]
+		if !controlsAccess || !slices.Contains(drifted, change.Ref) || change.Want == nil || change.ChangesOnlyTags() {
 			continue
 		}
-		if findings := c.classifyDocument(peer, group); len(findings) < len(fewest) {
-			fewest = findings
-		}
+
+		p.Security = append(slices.Clip(p.Security), SecurityFinding{
+			Category: category,
+			Summary:  shortenSummary("Drift is undone in " + change.Ref.String()),
+			Path:     change.Ref.String(),
+		})
 	}
-	return fewest
+}
+
+// correctionCategories has the category of each kind of resource that decides who may reach a cluster, or what its nodes may do and run.
+var correctionCategories = map[topology.Kind]string{
+	topology.KindSecurityGroupRule: networkAccess,
+	topology.KindRouteTable:        networkAccess,
+	topology.KindLoadBalancer:      networkAccess,
+	topology.KindClassicELB:        networkAccess,
+	topology.KindListener:          networkAccess,
+	topology.KindIAMRole:           iamAccess,
+	topology.KindInstanceProfile:   iamAccess,
+	topology.KindOIDCProvider:      iamAccess,
+	topology.KindKeyPair:           authentication,
+	topology.KindLaunchTemplate:    codeOnNodes,
+	topology.KindStoreFile:         codeOnNodes,
 }

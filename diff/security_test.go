@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/quorate/quorate/topology"
 )
 
 const (
@@ -40,9 +42,9 @@ func withSpec(t *testing.T, document, fields string) string {
 	return string(text)
 }
 
-func summarizeFindings(before, after Manifests) string {
+func summarizeFindings(before, after Manifests, peers ...Manifests) string {
 	var p Plan
-	p.ClassifySecurity(before, after)
+	p.ClassifySecurity(before, after, peers...)
 	var lines []string
 	for _, f := range p.Security {
 		lines = append(lines, f.Category+": "+f.Summary)
@@ -73,7 +75,6 @@ func TestSecurityFindings(t *testing.T) {
 		"a larger etcd":      {cluster("etcdClusters: [{name: main, manager: {env: [{name: ETCD_QUOTA_BACKEND_BYTES, value: '1'}]}, etcdMembers: [{name: a, encryptedVolume: true, volumeSize: 40}, {name: b}]}]"), ""},
 		"another zone":       {cluster("subnets: [{name: a, type: Private, zone: a}, {name: u, type: Utility, zone: a}, {name: v, type: Utility, zone: b}]"), ""},
 		"a copied group":     {newGroup("machineType: c5.large"), ""},
-		"a plainer group":    {newGroup("hooks: null"), ""},
 		"a removed group":    {[]string{securedCluster, webDeployment, denyAll}, ""},
 		"narrower SSH":       {cluster("sshAccess: [10.1.0.0/16]"), ""},
 		"a narrower policy":  {policy(`{"Effect":"Allow","Action":"s3:GetObject","Resource":"arn:aws:s3:::a/*"},` + deny), ""},
@@ -82,26 +83,27 @@ func TestSecurityFindings(t *testing.T) {
 		"a plain ConfigMap":  {added("{apiVersion: v1, kind: ConfigMap, metadata: {name: notes}, data: {a: b}}"), ""},
 		"a removed workload": {[]string{securedCluster, securedGroup, denyAll}, ""},
 
-		"wider SSH":           {cluster("sshAccess: [10.0.0.0/8, 0.0.0.0/0]"), "network access: SSH is opened to 0.0.0.0/0"},
-		"a prefix list":       {cluster("nodePortAccess: [pl-1]"), "network access: Node ports are opened to pl-1"},
-		"a public API":        {cluster("api: {loadBalancer: {type: Public}}"), "network access: api.loadBalancer.type is set to Public"},
-		"a public group":      {newGroup("subnets: [u]"), "network access: Nodes of batch are placed in the public subnet u"},
-		"all of AWS":          {policy(`{"Effect":"Allow","Action":"*","Resource":"*"},` + deny), "IAM: The IAM role node is allowed * on *"},
-		"a removed denial":    {cluster("additionalPolicies: null"), "IAM: The IAM role node is no longer denied iam:*"},
-		"a disguised grant":   {policy(`{"Effect":"Deny","effect":"Allow","Action":"*","Resource":"*"},` + deny), "IAM: The IAM role node gets other policy statements"},
-		"a managed policy":    {cluster("externalPolicies: {node: [admin]}"), "IAM: externalPolicies.node gains admin"},
-		"another role":        {newGroup("role: APIServer, hooks: null, subnets: [a]"), "IAM: role of batch is set to APIServer"},
-		"no RBAC":             {cluster("authorization: null"), "authentication: RBAC is switched off: every authenticated user may do everything"},
-		"an open kubelet":     {cluster("kubelet: null"), "authentication: kubelet.anonymousAuth is removed"},
-		"a plain etcd volume": {cluster("etcdClusters: [{name: main, etcdMembers: [{name: a}]}]"), "encryption: etcdClusters.main.etcdMembers.a.encryptedVolume is removed"},
-		"another image":       {newGroup("image: evil"), "code on nodes: Nodes boot another image: evil"},
-		"a hook":              {cluster("hooks: [{name: logLevel, manifest: x}]"), "code on nodes: hooks is added"},
-		"a component's image": {cluster("kubeProxy: {image: evil, logLevel: 2}"), "code on nodes: kubeProxy.image is set to evil"},
-		"an unknown field":    {cluster("future: {a: 1}"), "unclassified: future.a is set to 1"},
-		"an unknown list":     {group("volumeMounts: [{path: logLevel}]"), "unclassified: volumeMounts of nodes is added"},
-		"an empty block":      {cluster("authentication: {kopeio: {}}"), "authentication: authentication.kopeio is added"},
-		"a removed policy":    {applied[:3], "unclassified: NetworkPolicy shop/deny is removed"},
-		"aws-auth":            {added("{apiVersion: v1, kind: ConfigMap, metadata: {name: aws-auth, namespace: kube-system}}"), "privileged object: ConfigMap kube-system/aws-auth is added"},
+		"wider SSH":                       {cluster("sshAccess: [10.0.0.0/8, 0.0.0.0/0]"), "network access: SSH is opened to 0.0.0.0/0"},
+		"a prefix list":                   {cluster("nodePortAccess: [pl-1]"), "network access: Node ports are opened to pl-1"},
+		"a public API":                    {cluster("api: {loadBalancer: {type: Public}}"), "network access: api.loadBalancer.type is set to Public"},
+		"a group without its peer's hook": {newGroup("hooks: null"), "code on nodes: hooks of batch is removed"},
+		"a public group":                  {newGroup("subnets: [u]"), "network access: Nodes of batch are placed in the public subnet u"},
+		"all of AWS":                      {policy(`{"Effect":"Allow","Action":"*","Resource":"*"},` + deny), "IAM: The IAM role node is allowed * on *"},
+		"a removed denial":                {cluster("additionalPolicies: null"), "IAM: The IAM role node is no longer denied iam:*"},
+		"a disguised grant":               {policy(`{"Effect":"Deny","effect":"Allow","Action":"*","Resource":"*"},` + deny), "IAM: The IAM role node gets other policy statements"},
+		"a managed policy":                {cluster("externalPolicies: {node: [admin]}"), "IAM: externalPolicies.node gains admin"},
+		"another role":                    {newGroup("role: APIServer, hooks: null, subnets: [a]"), "IAM: role of batch is set to APIServer"},
+		"no RBAC":                         {cluster("authorization: null"), "authentication: RBAC is switched off: every authenticated user may do everything"},
+		"an open kubelet":                 {cluster("kubelet: null"), "authentication: kubelet.anonymousAuth is removed"},
+		"a plain etcd volume":             {cluster("etcdClusters: [{name: main, etcdMembers: [{name: a}]}]"), "encryption: etcdClusters.main.etcdMembers.a.encryptedVolume is removed"},
+		"another image":                   {newGroup("image: evil"), "code on nodes: Nodes boot another image: evil"},
+		"a hook":                          {cluster("hooks: [{name: logLevel, manifest: x}]"), "code on nodes: hooks is added"},
+		"a component's image":             {cluster("kubeProxy: {image: evil, logLevel: 2}"), "code on nodes: kubeProxy.image is set to evil"},
+		"an unknown field":                {cluster("future: {a: 1}"), "unclassified: future.a is set to 1"},
+		"an unknown list":                 {group("volumeMounts: [{path: logLevel}]"), "unclassified: volumeMounts of nodes is added"},
+		"an empty block":                  {cluster("authentication: {kopeio: {}}"), "authentication: authentication.kopeio is added"},
+		"a removed policy":                {applied[:3], "unclassified: NetworkPolicy shop/deny is removed"},
+		"aws-auth":                        {added("{apiVersion: v1, kind: ConfigMap, metadata: {name: aws-auth, namespace: kube-system}}"), "privileged object: ConfigMap kube-system/aws-auth is added"},
 		"a binding": {added("{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: m}, roleRef: {name: cluster-admin}, subjects: [{name: eve}]}"),
 			"privileged object: ClusterRoleBinding m grants cluster-admin to eve"},
 		"a second of one name": {append(applied[:4:4], withSpec(t, webDeployment, "template: {spec: {hostPID: true}}")),
@@ -121,6 +123,99 @@ func TestNewClusterHasSecurityFindingsOnlyForAdditions(t *testing.T) {
 	want := "IAM: The IAM role node is allowed s3:Get* on *, sqs:* on *\ncode on nodes: hooks of nodes is added"
 	if got := summarizeFindings(Manifests{}, Manifests{Documents: []string{securedCluster, securedGroup}}); got != want {
 		t.Errorf("want findings for the additional policy and the hook, got:\n%s", got)
+	}
+}
+
+func TestANewClusterIsComparedWithItsPeers(t *testing.T) {
+	manifests := func(cluster, group string) Manifests {
+		return Manifests{Documents: []string{withSpec(t, securedCluster, cluster), withSpec(t, securedGroup, group)}}
+	}
+	secured := manifests("configBase: s3://a", "associatePublicIp: false")
+
+	for name, c := range map[string]struct {
+		added Manifests
+		peers []Manifests
+		want  string
+	}{
+		"a copy with a store of its own grants nothing new": {
+			added: manifests("configBase: s3://b", "associatePublicIp: false"),
+			peers: []Manifests{secured},
+		},
+		"a protection of all peers is left out": {
+			added: manifests("configBase: s3://b, kubelet: null", "associatePublicIp: false"),
+			peers: []Manifests{secured, secured},
+			want:  "authentication: kubelet.anonymousAuth is removed",
+		},
+		"a protection of all their groups is left out": {
+			added: manifests("configBase: s3://b", "maxSize: 2"),
+			peers: []Manifests{secured},
+			want:  "network access: associatePublicIp of nodes is removed",
+		},
+		"a protection of all peers is weakened": {
+			added: manifests("configBase: s3://b, sshAccess: [0.0.0.0/0]", "associatePublicIp: false"),
+			peers: []Manifests{secured},
+			want:  "network access: SSH is opened to 0.0.0.0/0",
+		},
+		"one peer does without it": {
+			added: manifests("configBase: s3://b, kubelet: null", "associatePublicIp: false"),
+			peers: []Manifests{secured, manifests("configBase: s3://b, kubelet: null", "associatePublicIp: false")},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if diff := cmp.Diff(c.want, summarizeFindings(Manifests{}, c.added, c.peers...)); diff != "" {
+				t.Errorf("findings (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestTheDigestOfEditsHasTheirValuesAndNothingElse(t *testing.T) {
+	digest := func(before, after string) string {
+		return DigestEdits(Manifests{Documents: []string{withSpec(t, securedCluster, before)}}, Manifests{Documents: []string{withSpec(t, securedCluster, after)}})
+	}
+	approved := digest("channel: a", "channel: a, kubeAPIServer: {oidcClientSecret: one}")
+
+	for name, c := range map[string]struct {
+		before, after string
+		wantSame      bool
+	}{
+		"both sides have got another edit": {before: "channel: b", after: "channel: b, kubeAPIServer: {oidcClientSecret: one}", wantSame: true},
+		"a secret has another value":       {before: "channel: a", after: "channel: a, kubeAPIServer: {oidcClientSecret: two}"},
+		"a further field is edited":        {before: "channel: b", after: "channel: a, kubeAPIServer: {oidcClientSecret: one}"},
+		"another value is overwritten":     {before: "kubeAPIServer: {oidcClientSecret: two}", after: "kubeAPIServer: {oidcClientSecret: one}"},
+	} {
+		if isSame := digest(c.before, c.after) == approved; isSame != c.wantSame {
+			t.Errorf("%s: the digest stays the same: %t, want %t", name, isSame, c.wantSame)
+		}
+	}
+}
+
+func TestACorrectionThatCanWidenAccessIsASecurityChange(t *testing.T) {
+	rule := topology.SecurityGroupRule{}
+	tests := []struct {
+		name      string
+		want      topology.Resource
+		isDrifted bool
+		isFinding bool
+	}{
+		{name: "a rule that an operator has deleted returns", want: rule, isDrifted: true, isFinding: true},
+		{name: "the rule comes from a commit, which has had its review", want: rule},
+		{name: "the size of a group grants no access", want: topology.AutoScalingGroup{Name: "nodes"}, isDrifted: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var drifted []topology.Ref
+			if tt.isDrifted {
+				drifted = append(drifted, tt.want.Ref())
+			}
+
+			plan := Plan{Changes: []Change{{Ref: tt.want.Ref(), Want: tt.want, Effect: Create}}}
+			plan.ClassifyCorrections(drifted)
+			if got := len(plan.Security) > 0; got != tt.isFinding {
+				t.Errorf("findings = %v, want some: %t", plan.Security, tt.isFinding)
+			}
+		})
 	}
 }
 

@@ -20,6 +20,8 @@ type classifier struct {
 	isNew bool
 	// newCluster is set if the whole cluster is new.
 	newCluster bool
+	// onlyWeakened leaves out a field that merely has another value, as the names and stores of two clusters do.
+	onlyWeakened bool
 
 	have, want parsedManifests
 }
@@ -83,6 +85,10 @@ func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
 		return nil
 	}
 	if e.newCluster && isExpectedInNewCluster(rule.category, e.path) {
+		return nil
+	}
+
+	if e.onlyWeakened && e.after != nil && rule.check == nil {
 		return nil
 	}
 

@@ -92,3 +92,15 @@ func withAnnotations(doc map[string]any, quorateAnnotations map[string]string) m
 	}
 	return doc
 }
+
+// asMap returns all documents under keys that do not collide.
+func (m parsedManifests) asMap() map[string]any {
+	all := map[string]any{kindCluster: m.cluster}
+	for name, group := range m.groups {
+		all[kindGroup+" "+name] = group
+	}
+	for key, object := range m.objects {
+		all["object "+key] = object
+	}
+	return all
+}

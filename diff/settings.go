@@ -44,8 +44,7 @@ func (c Change) Settings() []Setting {
 
 	wantSpec := readFields(want.Content)["spec"]
 	haveSpec := readFields(have.Content)["spec"]
-	settings := compareSettings(group, []string{"spec"}, wantSpec, haveSpec)
-	return slices.DeleteFunc(settings, func(s Setting) bool { return slices.Contains(c.OmittedSettings, s.Path) })
+	return compareSettings(group, []string{"spec"}, wantSpec, haveSpec)
 }
 
 // compareSettings recursively compares the values at keyPath, and returns a Setting for each leaf that differs.

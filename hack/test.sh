@@ -131,6 +131,9 @@ soak_git-histories() { verbose='' long_test -run='^TestGeneratedHistories' ./syn
 # kill the service at DEATHS (all) AWS calls of each scenario, and simulate three days of autoscaling
 soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconcile -args -deaths "${DEATHS:-1000000}" -days 3; }
 
+# check on PAIRS (300) pairs of edits, from FIRST (1) on, that a change which waits lowers the approvals of no later one
+soak_approvals() { long_test -run='^TestAChangeThatWaits' ./sync/reconcile -args -pairs "${PAIRS:-300}" -first-pair "${FIRST:-1}"; }
+
 # remove workers for each reason, such as a rollout or a repair, with each fault
 soak_removals() { long_test -run='^TestEveryRemoval' ./sync/reconcile -args -every-removal-fault; }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/review"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -40,6 +41,15 @@ func CheckEnforcement(ctx context.Context, r RepositoryConfig, shard string) (co
 		return condition.Condition{}, err
 	}
 	return review.CheckEnforcement(ctx, gitHost, r.branch(), shard), nil
+}
+
+// CheckTeams returns what would keep the reviewers that the rules name from giving their approvals, one sentence for each problem.
+func CheckTeams(ctx context.Context, r RepositoryConfig, book rules.Rules) ([]string, error) {
+	gitHost, err := openHost(r, nil, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	return review.CheckTeams(ctx, gitHost, book), nil
 }
 
 // PushTestNote pushes a note as the audit log would, but to refs/notes/quorate-doctor.

@@ -44,7 +44,8 @@ func configureGitAuth(r *RepositoryConfig) error {
 		if err != nil {
 			return err
 		}
-		auth.GetCredentials = login
+		auth.GetCredentials = login.Get
+		auth.DropCredentials = login.Drop
 	}
 	return nil
 }

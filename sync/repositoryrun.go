@@ -78,7 +78,9 @@ func (r *repository) runController(ctx context.Context) {
 		OnResult:  r.resultHandler(), //nolint:contextcheck // it has its own timeout
 		OnPoll:    r.onPoll,
 		OnVerdict: r.onVerdict,
-		OnHead:    r.onHead,
+		OnHead: func(head gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
+			r.onHead(ctx, head, units, clusters)
+		},
 		OnRemoved: r.onRemoved,
 		Leads:     s.isActive,
 	})
@@ -102,12 +104,16 @@ func (r *repository) onPoll(commit string, err error) {
 	r.service.cfg.Listeners.OnPoll(commit, err)
 }
 
-// onHead shows a new head in the UI, and ends the claims and rollouts of the clusters that are no longer managed.
-func (r *repository) onHead(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
+// onHead shows a new head in the UI, audits its rules, and ends the claims and rollouts of the clusters that are no longer managed.
+func (r *repository) onHead(ctx context.Context, commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
 	r.service.board.SetHead(r.checkout.describeCommit(commit.Hash), units, clusters...)
 	if commit.Hash != "" {
 		err := r.claims.releaseUnmanaged(clusters)
 		r.logUnsavedClaims(err)
+	}
+
+	if commit.Previous != "" && r.service.writesAuditLog() {
+		r.controller.Load().tasks.Go(func() { r.auditRules(ctx, commit) })
 	}
 
 	isRemoved := func(cluster string) bool { return !slices.Contains(clusters, cluster) }

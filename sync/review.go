@@ -61,8 +61,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 		return nil, err
 	}
 
-	// The record of a rollout also names the reviewers whose approvals were kept across a push.
-	r.rollouts.host = shown.WithKeptApprovals(r.host)
+	r.rollouts.shown = shown
 
 	provider := s.pullRequestAccess()
 	cfg := s.cfg.PullRequests
@@ -76,8 +75,8 @@ func (r *repository) openReviews() (*review.Service, error) {
 		Kops: func(ctx context.Context) manifests.Kops {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
-		Plan: func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (planning.Proposal, error) {
-			return r.planPullRequest(ctx, provider, c, base, trustedStore)
+		Plan: func(ctx context.Context, merge planning.Merge, trustedStore bool) (planning.Proposal, error) {
+			return r.planPullRequest(ctx, provider, merge, trustedStore)
 		},
 		CheckManaged: func(ctx context.Context, c desired.Cluster, described bool) error {
 			if described { // the base branch has the cluster, or lists it under adopt in quorate.yaml
@@ -93,7 +92,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 		FailedStatuses:  r.spool.FailedMergeChecks,
 		FindPipeline:    host.NewPipelineFinder(r.host),
 		OnHealth:        r.publisher.setReviewHealth,
-		Rollouts:        r.rollouts.mergedPullRequests(),
+		Rollouts:        review.Rollouts{Tracker: r.rollouts.tracker, FindPullRequests: r.rollouts.findPullRequests, Status: r.service.board.Status},
 		Rules:           func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks:       cfg.PlanForks,
 		NoSandbox:       kopsbin.CheckSandbox(),
@@ -143,22 +142,23 @@ func (r *repository) liveFacts(proposed desired.Cluster) planning.LiveFacts {
 // maxPullRequestClients bounds the clusters whose clients are cached for pull requests.
 const maxPullRequestClients = 100
 
-// planPullRequest computes the plan for a cluster of a pull request, and saves the upgrade steps that it shows. base is the cluster
-// on the base branch, or nil. It fails unless trustedStore is set, which means that the base branch names the same state store.
+// planPullRequest computes the plan for a cluster of a pull request, and saves the upgrade steps that it shows. It fails unless
+// trustedStore is set, which means that the base branch names the same state store.
 func (r *repository) planPullRequest(
-	ctx context.Context, provider *access.Provider, c desired.Cluster, base *desired.Cluster, trustedStore bool,
+	ctx context.Context, provider *access.Provider, merge planning.Merge, trustedStore bool,
 ) (planning.Proposal, error) {
+	c := merge.Result
 	if !trustedStore {
 		return planning.Proposal{}, untrustedStoreError(c)
 	}
 
-	proposed := r.upgradeSteps.addTo(c)
-	if base != nil {
-		base = new(r.upgradeSteps.addTo(*base))
+	merge.Result = r.upgradeSteps.addTo(c)
+	if merge.Base != nil {
+		merge.Base = new(r.upgradeSteps.addTo(*merge.Base))
 	}
 
 	provider.TrimClients(maxPullRequestClients)
-	planner, err := provider.Planner(ctx, proposed)
+	planner, err := provider.Planner(ctx, merge.Result)
 	if err != nil {
 		return planning.Proposal{}, err
 	}
@@ -166,11 +166,11 @@ func (r *repository) planPullRequest(
 	planner.Identity.ManagedClaims = r.claims.list
 	planner.UseLiveFacts(ctx, r.liveFacts(c))
 
-	planned, err := planner.PlanProposal(ctx, proposed, base)
+	planned, err := planner.PlanProposal(ctx, merge)
 	if err != nil {
 		return planned, err
 	}
-	return planned, r.upgradeSteps.save(c.SpecDigest, planned.Whole.UpgradeSteps)
+	return planned, r.upgradeSteps.save(c.SpecDigest, planned.Live.UpgradeSteps)
 }
 
 // untrustedStoreError tells the author of a pull request why the cluster's state store is not read, and what to do.

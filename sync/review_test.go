@@ -7,13 +7,14 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
 	region := stateBucket(t)
 	s := newService(t, Config{Access: access.Config{Environment: access.Environment{Renderer: sketchtest.New(t).Renderer}}})
 	r := &repository{service: s}
-	if _, err := r.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), nil, false); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
+	if _, err := r.planPullRequest(t.Context(), s.pullRequestAccess(), planning.Merge{Result: exampleCluster(t)}, false); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
 		t.Errorf("error = %v, want a refusal to read the state store", err)
 	}
 	for _, call := range region.Calls() {

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/desired"
@@ -20,8 +22,8 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// mergeIndexTime is how long a Git host may take to associate a commit with the pull request that merged it.
-const mergeIndexTime = 2 * time.Minute
+// mergeIndexTime is how long a Git host may take to associate a commit with the pull request that merged it. That is mostly seconds.
+const mergeIndexTime = time.Hour
 
 // A rolloutPublisher keeps the records of rollouts, and publishes their starts and ends.
 type rolloutPublisher struct {
@@ -31,6 +33,11 @@ type rolloutPublisher struct {
 	changelog *changelog.Reader
 	auditLog  *audit.Log
 	tracker   *rollouts.Tracker
+	shown     *review.ShownPlans
+
+	mu sync.Mutex
+	// askAfter has the commits of which the Git host has known no pull request, and when to ask again.
+	askAfter map[string]time.Time
 }
 
 // openRollouts opens the records of rollouts. A rollout is the applying of one change to one cluster, over many reconciles. Each
@@ -47,6 +54,7 @@ func (r *repository) openRollouts() error {
 		host:      r.host,
 		changelog: &changelog.Reader{Repository: r.git, Units: r.readUnits},
 		auditLog:  r.auditLog,
+		askAfter:  map[string]time.Time{},
 	}
 	r.rollouts.tracker = rollouts.Open(doc, r.log, func(cluster string, records []rollouts.Record) {
 		r.service.board.SetRollouts(cluster, records)
@@ -86,6 +94,7 @@ func (p *rolloutPublisher) rolloutTarget(ctx context.Context, c desired.Cluster,
 	}
 	if valid {
 		target.Digest = c.Digest
+		target.SpecDigest = c.SpecDigest
 	}
 	return target
 }
@@ -226,20 +235,68 @@ func (p *rolloutPublisher) findPullRequests(ctx context.Context, record rollouts
 		if commit.PullRequest.Number > 0 && !commit.HostFailed {
 			continue
 		}
+		if !p.mayAskAgain(commit.Hash) {
+			isComplete = false
+			continue
+		}
 
 		err := p.askHost(ctx, &commit)
 		if err != nil {
 			p.service.log.Debug("cannot read the pull request of a commit", "cluster", record.Cluster, "commit", commit.Hash, "error", err)
 		}
 		commit.HostFailed = err != nil
-		p.tracker.Modify(record, func(record *rollouts.Record) { record.SetPullRequest(commit) })
 
-		mayBeFoundLater := commit.PullRequest.Number == 0 && time.Since(record.Created) <= mergeIndexTime
-		if commit.HostFailed || mayBeFoundLater {
+		isAudited := false
+		p.tracker.Modify(record, func(record *rollouts.Record) {
+			record.SetPullRequest(commit)
+			isAudited = record.Published.End && record.IsAudited()
+		})
+
+		age := time.Since(record.Created)
+		switch {
+		case commit.HostFailed:
 			isComplete = false
+		case commit.PullRequest.Number == 0 && age <= mergeIndexTime:
+			isComplete = false
+			p.postponeAsking(commit.Hash, age/10)
+		case commit.PullRequest.Number > 0 && isAudited:
+			p.auditOrigin(record.Cluster, commit)
 		}
 	}
 	p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.Origin = isComplete })
+}
+
+func (p *rolloutPublisher) mayAskAgain(commit string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	maps.DeleteFunc(p.askAfter, func(_ string, after time.Time) bool { return time.Now().After(after) })
+	return p.askAfter[commit].IsZero()
+}
+
+// postponeAsking keeps a direct push to a hundred clusters from costing a hundred requests at each poll.
+func (p *rolloutPublisher) postponeAsking(commit string, delay time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.askAfter[commit] = time.Now().Add(delay)
+}
+
+// auditOrigin appends the pull request of a commit that is in the audit log without one. Records are never edited.
+func (p *rolloutPublisher) auditOrigin(cluster string, commit changelog.Commit) {
+	now := time.Now()
+	record := audit.Record{
+		ID:      "origin-" + commit.Hash + "-" + cluster,
+		Cluster: cluster,
+		Commit:  commit.Hash,
+		Result:  audit.Noticed,
+		Reason:  "the Git host has named the pull request of an earlier entry",
+		Began:   now,
+		Ended:   now,
+	}
+
+	if err := p.auditLog.Append(withCommits(record, []changelog.Commit{commit})); err != nil {
+		p.service.log.Warn("cannot save the audit record of a pull request; trying again later", "cluster", cluster, "error", err)
+	}
 }
 
 // askHost adds to a commit its pull request, if it has one, with who has opened, approved and merged that.
@@ -263,11 +320,12 @@ func (p *rolloutPublisher) askHost(ctx context.Context, commit *changelog.Commit
 		URL:      printable.Line(pr.URL),
 		OpenedBy: printable.Line(pr.Author),
 	}
-	commit.PullRequest.Approvers, err = host.Approvers(ctx, p.host, pr)
-	return err
-}
 
-// mergedPullRequests returns what the pull request planner needs to follow the rollouts of merged pull requests.
-func (p *rolloutPublisher) mergedPullRequests() review.Rollouts {
-	return review.Rollouts{Tracker: p.tracker, FindPullRequests: p.findPullRequests}
+	// The rules may accept fewer reviewers than the Git host does, and an approval may have outlasted a push.
+	approvers, wasJudged := p.shown.Approvers(pr)
+	if !wasJudged {
+		approvers, err = host.Approvers(ctx, p.host, pr)
+	}
+	commit.PullRequest.Approvers = approvers
+	return err
 }

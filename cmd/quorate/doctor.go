@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/view/bundle"
 	"github.com/quorate/quorate/sync/view/findings"
 )
@@ -37,7 +38,8 @@ doctor.json under .quorate/ in the state store, reading an etcd backup and, with
 --repo, pushing refs/notes/quorate-doctor.
 
 If quorate.yaml asks for approvals, it also checks that the branch of --repo
-requires the status quorate/approvals.
+requires the status quorate/approvals, and that each team can be read and has
+enough members with write access.
 
 Run it where the service will run, with the same credentials and flags.
 
@@ -103,6 +105,7 @@ func (o *doctorOptions) diagnoseCluster(ctx context.Context, cmd *cobra.Command,
 	}
 	if nearest.HasApprovals() {
 		report.Findings = append(report.Findings, o.checkApprovals(ctx))
+		report.Findings = append(report.Findings, o.checkTeams(ctx, nearest.Rules)...)
 	}
 
 	if o.bundleFile != "" {
@@ -166,6 +169,24 @@ func (o *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 	finding.Message = why.Cause()
 	finding.Action = why.Remedy() + "; see docs/how-to/require-approvals.md"
 	return finding
+}
+
+// checkTeams checks that the reviewers whom the rules name can give their approvals.
+func (o *doctorOptions) checkTeams(ctx context.Context, book rules.Rules) (warnings []findings.Finding) {
+	if o.repository.Git.URL == "" {
+		return nil
+	}
+
+	problems, _ := sync.CheckTeams(ctx, o.repository, book) // checkApprovals reports invalid flags
+	for _, problem := range problems {
+		warnings = append(warnings, findings.Finding{
+			Check:    "approvals",
+			Severity: findings.Warning,
+			Message:  problem,
+			Action:   "check the names in quorate.yaml, the members' access, and that the token may read the teams",
+		})
+	}
+	return warnings
 }
 
 func (o *doctorOptions) printReport(cmd *cobra.Command, report findings.Report) error {

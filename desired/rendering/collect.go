@@ -13,7 +13,7 @@ import (
 )
 
 // collectResult converts the output of `kops create` and `kops update` to a Result. If the request has Sketch set, the result has
-// only the AWS resources, without files or secrets.
+// no secrets, and files only with WithFiles.
 func (j *job) collectResult(ctx context.Context, created createOutput, output updateOutput) (Result, error) {
 	groups := map[string]string{}
 	for path, text := range created.Files {
@@ -42,7 +42,7 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 	}
 
 	result := Result{KopsVersion: j.kops.Version, Topology: converted.Topology}
-	if j.request.Sketch {
+	if j.request.Sketch && !j.request.WithFiles {
 		return result, nil
 	}
 
@@ -51,6 +51,9 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 		return Result{}, fmt.Errorf("compare the manifests with those in the state store: %w", err)
 	}
 	j.collectFiles(&result, converted)
+	if j.request.Sketch {
+		return result, nil
+	}
 
 	if err := j.collectSecrets(&result, output); err != nil {
 		return Result{}, err

@@ -45,6 +45,8 @@ type Request struct {
 	// Sketch requests only the AWS resources. Missing inputs are replaced by placeholders. The result leaves out user data and
 	// files, which depend on those inputs.
 	Sketch bool `json:"sketch,omitempty"`
+	// WithFiles makes a sketch keep its user data and files. They have placeholders, and can only be compared with each other.
+	WithFiles bool `json:"withFiles,omitempty"`
 
 	// Predict, if set, lets a request with Sketch reuse the inputs (other than the manifests) of the cluster's last request
 	// without Sketch, so that the next such request hits the cache. It is called for those inputs if the cache has none. The

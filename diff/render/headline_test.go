@@ -110,7 +110,11 @@ func TestTheHeadlineNamesTheMostDisruptiveChange(t *testing.T) {
 			change(diff.Create, topology.KindDNSRecord, "b"),
 		},
 	} {
-		if got := HeadlineOf(changes); got != want {
+		var plan Plan
+		for _, c := range changes {
+			plan.Lines = append(plan.Lines, Line{Change: c})
+		}
+		if got := plan.Headline(); got != want {
 			t.Errorf("the headline is %q, want %q", got, want)
 		}
 	}

@@ -54,19 +54,19 @@ func FoldDetails(cluster, details string) string {
 // Details returns everything but the summary as collapsed Markdown sections. The most important sections come first, because
 // Git hosts limit the length of a comment.
 func Details(p Plan) string {
-	b := &strings.Builder{}
-	fold := func(title, body string) {
-		if body != "" {
-			fmt.Fprintf(b, "\n<details><summary>%s</summary>\n\n%s\n</details>\n", title, body)
-		}
-	}
+	return foldSection("Security changes", fenceDiff(securityDiff(p.Security))) +
+		foldSection("Settings", markdownSettings(p.changedSettings())) +
+		foldSection("Rollout order", markdownRollout(p.Rollout)) +
+		foldSection("AWS resources: "+p.Summary(), markdownChanges(p)) +
+		foldSection("Notes", markdownNotes(p))
+}
 
-	fold("Security changes", fenceDiff(securityDiff(p.Security)))
-	fold("Settings", markdownSettings(p.changedSettings()))
-	fold("Rollout order", markdownRollout(p.Rollout))
-	fold("AWS resources: "+p.Summary(), markdownChanges(p))
-	fold("Notes", markdownNotes(p))
-	return b.String()
+// foldSection returns a collapsed section, or "" if it has no body.
+func foldSection(title, body string) string {
+	if body == "" {
+		return ""
+	}
+	return fmt.Sprintf("\n<details><summary>%s</summary>\n\n%s\n</details>\n", title, body)
 }
 
 // markdownSettings formats the changed settings as a diff code block, which Git hosts colour. Every line has a prefix, so that

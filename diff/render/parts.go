@@ -2,34 +2,7 @@ package render
 
 import (
 	"slices"
-
-	"github.com/quorate/quorate/diff"
 )
-
-// HeadlineOf describes some of a plan's changes in one line.
-func HeadlineOf(changes []diff.Change) string {
-	var p Plan
-	for _, c := range changes {
-		p.Lines = append(p.Lines, Line{Change: c})
-	}
-	return p.Headline()
-}
-
-// OnlyChanges returns the plan without its warnings, notes and requests, for display beside another part that has them.
-func (p Plan) OnlyChanges() Plan {
-	return Plan{
-		Cluster:      p.Cluster,
-		Region:       p.Region,
-		Lines:        p.Lines,
-		Risk:         p.Risk,
-		IndirectRisk: p.IndirectRisk,
-		MayUpgrade:   p.MayUpgrade,
-		OnlyDrift:    p.OnlyDrift,
-		Blockers:     p.Blockers,
-		Security:     p.Security,
-		Rollout:      p.Rollout,
-	}
-}
 
 // AddRisk adds lines to the Risk row. If there is none, it becomes the first row.
 func (s *Summary) AddRisk(lines ...string) {
@@ -40,4 +13,15 @@ func (s *Summary) AddRisk(lines ...string) {
 	risk := Row{Label: "Risk", Lines: slices.Concat(s.rowLines("Risk"), lines)}
 	others := slices.DeleteFunc(slices.Clone(s.Rows), func(row Row) bool { return row.Label == risk.Label })
 	s.Rows = append([]Row{risk}, others...)
+}
+
+// SummarizeEdit returns the summary and the collapsible Markdown sections of a plan between two commits. They leave out how many nodes
+// it replaces and for how long, because that depends on AWS.
+func SummarizeEdit(p Plan) (summary Summary, details string) {
+	summary.Headline = p.Headline()
+	summary.Add("Risk", p.riskLines()...)
+	summary.Add("Security", p.securityLines()...)
+
+	return summary, foldSection("Security changes", fenceDiff(securityDiff(p.Security))) +
+		foldSection("Settings", markdownSettings(p.changedSettings()))
 }

@@ -5,6 +5,9 @@ kind: Rules
 environments:
 - name: staging
   paths: [clusters/staging/**]
+  # Staging may break, but its nodes must not get more access unseen.
+  approvals:
+  - {risks: [security], count: 1, from: ["@acme/sre"]}
 - name: prod
   paths: [clusters/prod/**]
   after: [staging]
@@ -16,4 +19,9 @@ environments:
   - {risks: [rolling], count: 1, from: ["@acme/sre"]}
   - {risks: [security, quorum-affecting, destructive], count: 2, from: ["@acme/sre"]}
   atOnce: 1
+# Without this last environment, no rule would apply to a cluster in another folder.
+- name: other
+  paths: ["**"]
+  approvals:
+  - {risks: [security, rolling, quorum-affecting, destructive], count: 2, from: ["@acme/sre"]}
 quorumAtOnce: 1

@@ -166,7 +166,7 @@ var importRules = map[string]importRule{
 	"apply/resource": {
 		[]string{
 			"actual", "actual/discovery", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/awscall",
-			"internal/format", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology",
+			"internal/format", "internal/kopskeys", "internal/kopsstore", "internal/launchtemplate", "internal/printable", "topology",
 		},
 		"it makes AWS calls, and no decisions; it needs internal/kopskeys to publish the public part of keysets",
 	},
@@ -299,9 +299,9 @@ var importRules = map[string]importRule{
 	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
-			"internal/confirm", "internal/printable", "internal/watchdog", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/state", "sync/status",
-			"sync/view/rollouts", "topology",
+			"internal/confirm", "internal/printable", "internal/watchdog", "sync/rules", "sync/git/changelog", "sync/git/gitrepo",
+			"sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/state",
+			"sync/status", "sync/view/rollouts", "sync/view/statustext", "topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},

@@ -62,6 +62,11 @@ func (k awsOnlyKops) Complete(ctx context.Context, c desired.Cluster, state actu
 	return c, state, err
 }
 
+// Preview is the same as Sketch.
+func (k awsOnlyKops) Preview(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+	return k.Sketch(ctx, c)
+}
+
 // Keys returns no generator, because no state store file is rendered.
 func (awsOnlyKops) Keys(desired.Cluster) func(context.Context, []string) (map[string]string, error) {
 	return nil

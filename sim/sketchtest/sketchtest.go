@@ -50,6 +50,11 @@ func (k Kops) Complete(ctx context.Context, c desired.Cluster, state actual.Stat
 	return c, state, nil
 }
 
+// Preview is the same as Sketch.
+func (k Kops) Preview(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+	return k.Sketch(ctx, c)
+}
+
 // Cluster returns the desired cluster of a manifest. It fails the test unless the manifest defines exactly one valid cluster.
 func Cluster(t testing.TB, manifest string) desired.Cluster {
 	t.Helper()

@@ -140,7 +140,6 @@ func describeDrift(planned planning.Planned, applied apply.Report) status.Drift 
 		Correcting:  report.PreviouslyApplied && report.CountCorrections() > 0,
 		Reported:    planned.ReportedDrift(),
 		Uncorrected: report.Blocked,
-		Paths:       report.ListPaths(planned.Plan),
 		Findings:    report.DescribeUncorrected(planned.Cluster.Name, planned.Plan),
 		Corrected:   report.DescribeCorrected(planned.Cluster.Name, applied.CompletedRefs()),
 	}

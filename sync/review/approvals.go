@@ -15,31 +15,39 @@ import (
 // approvals after the merge, so the branch must require this status.
 const approvalsContext = "quorate/approvals"
 
-// showPlan writes the plan comment, and returns the reviews of the pull request with what each reviewer could see.
-func (s *Service) showPlan(ctx context.Context, res reviewResult) (reviewedPull, error) {
+// showAndJudge writes the plan comment, and returns the verdict on the pull request. The error says that the comment could not be
+// written. There is a verdict all the same, in which approvals count only for what an earlier comment has shown.
+func (s *Service) showAndJudge(ctx context.Context, res reviewResult) (_ verdict, commentErr error) {
 	// A plan that fails for a moment leaves the record as it is, and so voids no approval.
-	if res.unknownRisk().IsSet() {
-		return reviewedPull{}, s.updateComment(ctx, res)
+	if why := res.unknownRisk(); why.IsSet() {
+		return verdict{state: commitstatus.Pending, why: why}, s.updateComment(ctx, res)
 	}
 
 	// The reviews are read first, so that an approval of the new comment is never taken for an older one.
 	var reviews []host.Review
+	var reviewsErr error
 	subjects := res.subjects()
 	if len(subjects) > 0 {
-		var err error
-		reviews, err = s.cfg.Host.Reviews(ctx, res.pr.Number)
-		if err != nil {
-			return reviewedPull{}, err
-		}
+		reviews, reviewsErr = s.cfg.Host.Reviews(ctx, res.pr.Number)
+	}
+	commentErr = s.updateComment(ctx, res)
+
+	pull := s.newReviewedPull(res.pr, res.impact.difference, reviews)
+	if reviewsErr == nil && commentErr == nil {
+		pull.shown = pull.shown.show(subjects, reviews)
 	}
 
-	if err := s.updateComment(ctx, res); err != nil {
-		return reviewedPull{}, err
+	judged := s.judge(ctx, res, []reviewedPull{pull})
+	if reviewsErr != nil && len(judged.reviewed) > 0 {
+		judged = unknownVerdict(reviewsErr)
 	}
-	if err := s.cfg.Shown.record(res.pr, res.impact.filesDigest, subjects, reviews); err != nil {
-		return reviewedPull{}, err
+
+	// Without its record, a success could not be withdrawn when the pull request is closed.
+	pull.shown.Approvers = judged.approvers
+	if err := s.cfg.Shown.save(res.pr.Number, pull.shown); err != nil && res.impact.baseRules.HasApprovals() {
+		judged = unknownVerdict(err)
 	}
-	return s.newReviewedPull(res.pr, res.impact.filesDigest, reviews), nil
+	return judged, commentErr
 }
 
 // postVerdict posts the approvals status. A status belongs to a commit, so a head that several pull requests share gets the

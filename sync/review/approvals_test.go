@@ -38,14 +38,20 @@ func TestApprovalsStatus(t *testing.T) {
 	}{
 		"no review":          {want: missing},
 		"approved":           {approver: "ada", want: "success: approved by ada"},
-		"by the author":      {approver: "bob", want: missing},
-		"by a reader":        {approver: "cleo", want: missing},
+		"by the author":      {approver: "bob", want: missing + ", and has 0; not counted: bob (the author)"},
+		"by a reader":        {approver: "cleo", want: missing + ", and has 0; not counted: cleo (no write access)"},
 		"by a bot":           {approver: "renovate[bot]", want: missing},
 		"no cluster changes": {head: files{"one": clusterManifest("one.example.com")}, want: "success: no approval is needed"},
 		"by a member of a team": {
 			base:     files{rules.File: rulesWithApproval("acme/sre")},
 			approver: "ada",
 			want:     "success: approved by ada",
+		},
+		"by someone outside the team": {
+			base:     files{rules.File: rulesWithApproval("acme/sre")},
+			setUp:    func(d *fakeEnv) { d.roles["dora"] = host.Write },
+			approver: "dora",
+			want:     missing + ", and has 0; not counted: dora (not in acme/sre)",
 		},
 		"a hidden team": {
 			base:     files{rules.File: rulesWithApproval("acme/secret")},
@@ -194,4 +200,24 @@ func TestApprovalsStatusFollowsThePullRequest(t *testing.T) {
 		d.push("d", withRules(6, "dora"))
 		expect("the base got stricter", "c", "needs one approval from dora, and has 0")
 	})
+}
+
+func TestCheckTeams(t *testing.T) {
+	for name, c := range map[string]struct{ from, want string }{
+		"a team with a member to spare is fine":                     {from: "acme/sre, bob"},
+		"one named user is what the rule asks for":                  {from: "ada"},
+		"the only member of a team cannot approve their own change": {from: "acme/sre", want: "of whom 1 user has write access"},
+		"a named user needs write access":                           {from: "cleo", want: "of whom 0 users have write access"},
+		"a hidden team cannot be tried":                             {from: "acme/secret", want: host.ErrRefused.Error()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			book, _ := rules.Read([]byte(rulesWithApproval(c.from)))
+
+			got := strings.Join(CheckTeams(t.Context(), newFakeEnv(t), book), "\n")
+
+			if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+				t.Errorf("CheckTeams() = %q, want %q", got, c.want)
+			}
+		})
+	}
 }

@@ -2,6 +2,7 @@ package review
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"strings"
 	"time"
@@ -27,8 +28,43 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 	maps.DeleteFunc(s.lookingMerged, func(number int, _ time.Time) bool { return open[number].Number == 0 })
 
 	heads := s.listHeads(open)
+	for number, shown := range s.cfg.Shown.listUnmerged() {
+		if _, isOpen := open[number]; isOpen || s.running[number] != nil {
+			continue
+		}
+		if err := s.endClosedPull(ctx, number, shown, heads); err != nil && ctx.Err() == nil {
+			s.cfg.Log.Warn("cannot end the approvals of a closed pull request; trying again later", "number", number, "error", err)
+		}
+	}
+
 	s.pipelines.keepOnly(heads)
 	s.failAbandonedStatuses(ctx, heads)
+}
+
+// endClosedPull ends the approvals of a pull request that is no longer listed, and withdraws its success unless it was merged.
+// Otherwise its author could reopen it after the base has changed, and merge it before the next poll.
+func (s *Service) endClosedPull(ctx context.Context, number int, shown shownPlan, heads map[string]bool) error {
+	pr, err := s.cfg.Host.PullRequest(ctx, number)
+	switch {
+	case err != nil && !errors.Is(err, host.ErrNotFound):
+		return err
+	case pr.Merged && pr.Base == shown.Base:
+		return s.cfg.Shown.endApprovals(number, time.Now())
+	case !pr.Closed && pr.Base == shown.Base:
+		return nil // a listing can skip an open pull request, if another is closed between two of its pages
+	}
+
+	// Another pull request with the same head posts its own verdict.
+	if !heads[shown.Head] && shown.Base == s.cfg.Branch {
+		s.postMergeCheck(ctx, commitstatus.Status{
+			Commit:      shown.Head,
+			Context:     scopeContext(approvalsContext, s.cfg.Branch, s.cfg.Shard),
+			State:       commitstatus.Error,
+			Description: commitstatus.Describe(condition.Of(condition.ApprovalsWithdrawn)),
+			Pipeline:    s.pipelines.checks[number].pipeline,
+		})
+	}
+	return s.cfg.Shown.save(number, shownPlan{})
 }
 
 // listHeads returns the heads of the open pull requests, of the reviews in progress and of the entries in the merge queue.

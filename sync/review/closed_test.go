@@ -69,7 +69,7 @@ func TestWhatWasReviewedStaysWhileTheHostListsASquashedPullRequest(t *testing.T)
 				if restarts {
 					lab.stopService()
 				}
-				lab.push("d", labFiles("# b\n"))
+				lab.push("d", labFiles("b"))
 				if restarts {
 					lab.service = lab.startService(t)
 				}

@@ -126,7 +126,9 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 			plan.summary.Add("Needs", res.describeNeeds())
 		}
 		plan.summary.Add("Starts", res.describeStart(plan)...)
-		plan.summary.AddRisk(plan.listRisks()...)
+		if plan.hasEffect() && len(plan.confirmedRisks) > 0 {
+			plan.summary.AddRisk("⚠ adds a " + slices.Max(plan.confirmedRisks).String() + " confirmation")
+		}
 
 		names = append(names, plan.name)
 		summaries = append(summaries, plan.summary)
@@ -145,7 +147,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	for _, note := range notes {
 		fmt.Fprintf(b, "\n%s\n", render.EscapeProse(printable.Shorten(note, maxNote)))
 	}
-	writePending(b, plans)
+	writeWholePlans(b, plans)
 	res.writeOverrides(b, plans)
 }
 

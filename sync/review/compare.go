@@ -35,6 +35,8 @@ type change struct {
 	// base is the cluster on the base branch, or nil if it is new or invalid there. baseHash is the hash of its files, if any.
 	base     *desired.Cluster
 	baseHash string
+	// peers are the clusters of the base branch in the environment of a new cluster, sorted by name.
+	peers []desired.Cluster
 }
 
 // pullImpact is everything that merging a pull request would change.
@@ -44,8 +46,8 @@ type pullImpact struct {
 	// the merge. Its comment must then keep showing what the reviewers approved.
 	alreadyMerged bool
 
-	// filesDigest is the result of [digestChangedFiles] for the merge. It is empty if the merge fails.
-	filesDigest string
+	// filesDigest and difference are the results of [digestChangedFiles] and [digestDifference]. They are empty if the merge fails.
+	filesDigest, difference string
 
 	changes  []change // sorted by cluster name
 	problems []desired.Problem
@@ -176,6 +178,19 @@ func (impact *pullImpact) addBases(branch map[string]manifests.Unit) {
 	for i, c := range impact.changes {
 		if base, found := impact.baseClusters[c.name]; found {
 			impact.changes[i].base = &base
+		}
+	}
+}
+
+// addPeers gives each new cluster those that it is compared with. Another environment may have laxer rules, so a copy from there has
+// had no approvals.
+func (impact *pullImpact) addPeers(book rules.Rules) {
+	for i, c := range impact.changes {
+		for _, name := range slices.Sorted(maps.Keys(impact.baseClusters)) {
+			peer := impact.baseClusters[name]
+			if c.base == nil && book.EnvironmentFor(peer.File).Name == book.EnvironmentFor(c.want.File).Name {
+				impact.changes[i].peers = append(impact.changes[i].peers, peer)
+			}
 		}
 	}
 }

@@ -40,8 +40,7 @@ type Config struct {
 
 	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
 	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
-	// base is the cluster on the base branch, or nil.
-	Plan func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (planning.Proposal, error)
+	Plan func(ctx context.Context, merge planning.Merge, trustedStore bool) (planning.Proposal, error)
 	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
 	Kops func(ctx context.Context) manifests.Kops
 	// CheckManaged returns an error for a cluster that exists outside the repository. described is true if the base branch has
@@ -68,7 +67,7 @@ type Config struct {
 	OnHealth func(ctx context.Context, problem condition.Condition)
 	// Shown records what reviewers could see when they approved.
 	Shown *ShownPlans
-	// Rollouts reports how far merged changes have been applied, for a comment on their pull requests.
+	// Rollouts reports how far merged changes have been applied, for the comments on their pull requests.
 	Rollouts Rollouts
 
 	// PlanForks enables planning pull requests from forks without a "/quorate plan" command.

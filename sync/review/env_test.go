@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,10 @@ type fakeEnv struct {
 	posted          []commitstatus.Status
 	commentWrites   int // calls of UpsertComment that succeeded
 	hostErr         error
-	roleLookupFails bool // makes Role fail
+	commentErr      error        // makes UpsertComment fail
+	unlisted        int          // an open pull request that listings skip
+	merged          map[int]bool // which of the pull requests that are no longer open were merged
+	roleLookupFails bool         // makes Role fail
 	lastCommentID   int64
 	unprotected     bool              // main requires no status
 	protectionErr   error             // makes RequiresStatus fail
@@ -78,6 +82,7 @@ func newFakeEnv(t testing.TB) *fakeEnv {
 		kops:     sketchtest.New(t),
 		stateDir: t.TempDir(),
 		parents:  map[string]string{},
+		merged:   map[int]bool{},
 		commits:  map[string]map[string]string{}, refs: map[string]string{}, pulls: map[int]host.PullRequest{},
 		comments: map[int][]host.Comment{}, reviews: map[int][]host.Review{}, stores: map[string]bool{},
 		roles: map[string]host.Role{"ada": host.Admin, "bob": host.Write, "cleo": host.Read},
@@ -194,7 +199,21 @@ func (d *fakeEnv) Post(_ context.Context, s commitstatus.Status) error {
 func (d *fakeEnv) PullRequests(context.Context, string) ([]host.PullRequest, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Collect(maps.Values(d.pulls)), d.hostErr
+	all := slices.Collect(maps.Values(d.pulls))
+	return slices.DeleteFunc(all, func(pr host.PullRequest) bool { return pr.Number == d.unlisted }), d.hostErr
+}
+
+func (d *fakeEnv) PullRequest(_ context.Context, number int) (host.PullRequest, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.findPullLocked(number), d.hostErr
+}
+
+func (d *fakeEnv) findPullLocked(number int) host.PullRequest {
+	if pr, isOpen := d.pulls[number]; isOpen {
+		return pr
+	}
+	return host.PullRequest{Number: number, Base: "main", Closed: true, Merged: d.merged[number]}
 }
 
 func (d *fakeEnv) MergeGroups(context.Context, string) ([]host.PullRequest, error) { return nil, nil }
@@ -202,8 +221,8 @@ func (d *fakeEnv) MergeGroups(context.Context, string) ([]host.PullRequest, erro
 func (d *fakeEnv) UpsertComment(_ context.Context, number int, r host.StickyComment) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.hostErr != nil {
-		return d.hostErr
+	if err := cmp.Or(d.hostErr, d.commentErr); err != nil {
+		return err
 	}
 	d.commentWrites++
 	body := "<!-- quorate:" + r.Name + " -->\n" + r.Body
@@ -252,7 +271,7 @@ func (d *fakeEnv) Reviews(_ context.Context, number int) ([]host.Review, error) 
 }
 
 // TeamMembers reports ada as the only member of acme/sre, and refuses to show acme/secret. There is no other team.
-func (d *fakeEnv) TeamMembers(_ context.Context, team string, _ []string) ([]string, error) {
+func (d *fakeEnv) TeamMembers(_ context.Context, team string) ([]string, error) {
 	switch team {
 	case "acme/sre":
 		return []string{"ada"}, nil
@@ -329,7 +348,8 @@ func (d *fakeEnv) File(commit, path string) ([]byte, error) {
 	return nil, fs.ErrNotExist
 }
 
-func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (planning.Proposal, error) {
+func (d *fakeEnv) planCluster(ctx context.Context, merge planning.Merge, trustedStore bool) (planning.Proposal, error) {
+	c := merge.Result
 	d.mu.Lock()
 	d.planned, d.stores[c.ConfigBase] = append(d.planned, c.Name), trustedStore
 	observe := d.observe
@@ -354,7 +374,7 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desi
 			return actual.State{}, err
 		}
 		return observe(sketched)
-	}}.PlanProposal(ctx, c, base)
+	}}.PlanProposal(ctx, merge)
 }
 
 func noStoredImage(context.Context, desired.Cluster, string) (string, bool, error) {

@@ -45,6 +45,7 @@ func newFakeGitHub(d *fakeEnv) *fakeGitHub {
 		"GET" + repo + "/pulls/{number}/reviews":       g.listReviews,
 		"GET" + repo + "/collaborators/ada/permission": func(*http.Request) any { return object{"permission": "write"} },
 		"GET" + repo + "/pulls":                        g.listPulls,
+		"GET" + repo + "/pulls/{number}":               g.getPull,
 		"GET" + repo + "/branches/main":                g.getBranch,
 		"GET" + repo + "/git/matching-refs/{ref...}":   g.listRefs,
 		"GET" + repo + "/issues/{number}/comments":     g.listComments,
@@ -112,6 +113,20 @@ func (g *fakeGitHub) listPulls(r *http.Request) any {
 		pulls = append(pulls, object{"number": number, "updated_at": pr.Updated, "head": head, "base": object{"ref": pr.Base}})
 	}
 	return pulls
+}
+
+func (g *fakeGitHub) getPull(r *http.Request) any {
+	number, _ := strconv.Atoi(r.PathValue("number"))
+	pr := g.env.findPullLocked(number)
+
+	pull := object{"number": number, "state": "open", "base": object{"ref": pr.Base}}
+	if pr.Closed {
+		pull["state"] = "closed"
+	}
+	if pr.Merged {
+		pull["merged_at"] = time.Now()
+	}
+	return pull
 }
 
 func (g *fakeGitHub) getBranch(*http.Request) any {

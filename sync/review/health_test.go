@@ -14,7 +14,6 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -198,7 +197,7 @@ func TestAFailedPlanIsNotifiedOnlyIfTheServiceLacksAccess(t *testing.T) {
 				d.push("a", nil)
 				d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")})
 				d.startService(t, log.connect, func(c *Config) {
-					c.Plan = func(context.Context, desired.Cluster, *desired.Cluster, bool) (planning.Proposal, error) {
+					c.Plan = func(context.Context, planning.Merge, bool) (planning.Proposal, error) {
 						return planning.Proposal{}, tc.err
 					}
 				})

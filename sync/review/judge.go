@@ -15,14 +15,15 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// permissionsMaxAge is how long a verdict relies on the roles and teams of the reviewers. No event announces their change, and
-// asking about a user who is not in a team counts against GitHub's rate limit.
+// permissionsMaxAge is how long a verdict relies on the roles and teams of the reviewers. No event announces their change.
 const permissionsMaxAge = 10 * time.Minute
 
 // A verdict says whether a commit has its approvals. The zero value means that the commit has not been judged.
 type verdict struct {
 	state commitstatus.State
 	why   condition.Condition
+	// approvers are those who count. It is nil if no approval is needed.
+	approvers []string
 	// unapproved describes what lacks approvals, such as "a rolling change in prod".
 	unapproved string
 	// err is why the Git host could not tell. The verdict must then be retried.
@@ -40,9 +41,9 @@ type reviewedPull struct {
 	shown shownPlan
 }
 
-// newReviewedPull adds what was shown to the reviews of a pull request. files is the digest of what its merge changes.
-func (s *Service) newReviewedPull(pr host.PullRequest, files string, reviews []host.Review) reviewedPull {
-	return reviewedPull{pr: pr, reviews: reviews, shown: s.cfg.Shown.find(pr.Number).follow(pr, files)}
+// newReviewedPull adds what was shown to the reviews of a pull request. difference is the digest of what its merge changes.
+func (s *Service) newReviewedPull(pr host.PullRequest, difference string, reviews []host.Review) reviewedPull {
+	return reviewedPull{pr: pr, reviews: reviews, shown: s.cfg.Shown.find(pr.Number).follow(pr, difference)}
 }
 
 // unknownVerdict returns the verdict for a commit whose approvals could not be read.
@@ -76,6 +77,7 @@ func (s *Service) judge(ctx context.Context, res reviewResult, pulls []reviewedP
 	}
 
 	result := checkRequirements(required, approvers, unreadable)
+	result.approvers = required.ListCounted(approvers)
 	result.reviewed = pulls
 	result.at = time.Now()
 	return result
@@ -103,49 +105,43 @@ func checkRequirements(required rules.Needs, approvers []rules.Approver, unreada
 		}
 	}
 
-	var names []string
-	for _, approver := range approvers {
-		if len(approver.Saw) > 0 {
-			names = append(names, approver.Name)
-		}
-	}
-	return verdict{state: commitstatus.Success, why: noCondition("approved by " + strings.Join(names, ", "))}
+	return verdict{state: commitstatus.Success, why: noCondition("approved by " + strings.Join(required.ListCounted(approvers), ", "))}
 }
 
 // findApprovers returns the users who have approved any of the pull requests, sorted by name.
 func (s *Service) findApprovers(ctx context.Context, pulls []reviewedPull) ([]rules.Approver, error) {
-	seen := map[string][]rules.Subject{}
+	byName := map[string]rules.Approver{}
 	for _, pull := range pulls {
-		names, err := host.ApproversAmong(ctx, s.cfg.Host, pull.pr, pull.shown.carryToHead(pull.reviews))
-		if err != nil {
-			return nil, fmt.Errorf("find who approved #%d: %w", pull.pr.Number, err)
-		}
-
 		for _, review := range pull.reviews {
-			if slices.Contains(names, review.Author) {
-				seen[review.Author] = append(seen[review.Author], pull.shown.seenBy(review)...)
+			if !review.Approved {
+				continue
 			}
+
+			objection, err := host.CheckApproval(ctx, s.cfg.Host, pull.pr, pull.shown.carryToHead(review))
+			if err != nil {
+				return nil, fmt.Errorf("find who approved #%d: %w", pull.pr.Number, err)
+			}
+
+			// In a merge queue, the author of one pull request can be a reviewer of another.
+			approver, isKnown := byName[review.Author]
+			if objection == "" {
+				approver = rules.Approver{Name: review.Author, Saw: append(approver.Saw, pull.shown.seenBy(review)...)}
+			} else if !isKnown {
+				approver = rules.Approver{Name: review.Author, Objection: objection}
+			}
+			byName[review.Author] = approver
 		}
 	}
 
-	var approvers []rules.Approver
-	for _, name := range slices.Sorted(maps.Keys(seen)) {
-		approvers = append(approvers, rules.Approver{Name: name, Saw: seen[name]})
-	}
-	return approvers, nil
+	return slices.SortedFunc(maps.Values(byName), func(a, b rules.Approver) int { return strings.Compare(a.Name, b.Name) }), nil
 }
 
 // addTeams gives each approver those of the teams that they are in. It returns the error of each team that the Git host does not
 // know or does not show.
 func (s *Service) addTeams(ctx context.Context, approvers []rules.Approver, teams []string) (map[string]error, error) {
-	var names []string
-	for _, approver := range approvers {
-		names = append(names, approver.Name)
-	}
-
 	unreadable := map[string]error{}
 	for _, team := range teams {
-		members, err := s.cfg.Host.TeamMembers(ctx, team, names)
+		members, err := s.cfg.Host.TeamMembers(ctx, team)
 		if errors.Is(err, host.ErrRefused) || errors.Is(err, host.ErrNotFound) {
 			unreadable[team] = err
 			continue

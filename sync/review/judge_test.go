@@ -32,25 +32,26 @@ func newApprovalLab(t *testing.T) *approvalLab {
 	t.Helper()
 	lab := &approvalLab{fakeEnv: newFakeEnv(t), t: t, surplus: []string{"batch"}}
 	lab.observe = lab.observeCluster
-	lab.push("a", labBase(""))
-	lab.propose(7, "b", labFiles("# b\n"))
+	lab.push("a", labBase())
+	lab.propose(7, "b", labFiles("b"))
 	return lab
 }
 
-// labBase returns the files of the lab's repository, with a comment appended to the manifest.
-func labBase(comment string) map[string]string {
-	return map[string]string{
-		rules.File: strings.Replace(rulesWithApproval(""), "in place", "destructive", 1),
-		"one":      clusterManifest("one.example.com") + comment,
+// labBase returns the files of the lab's repository, with a harmless addon for each name.
+func labBase(addons ...string) map[string]string {
+	manifest := clusterManifest("one.example.com")
+	for _, name := range addons {
+		manifest += "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: config-" + name + ", namespace: default}}\n"
 	}
+	return map[string]string{rules.File: strings.Replace(rulesWithApproval(""), "in place", "destructive", 1), "one": manifest}
 }
 
 // labFiles is like [labBase], with the annotation that deletes the surplus groups.
-func labFiles(comment string) map[string]string {
+func labFiles(addons ...string) map[string]string {
 	const name = "  name: one.example.com\n"
 	const annotations = "  annotations: {quorate.dev/remove-unmanaged: autoscaling-group/*}\n"
 
-	files := labBase(comment)
+	files := labBase(addons...)
 	files["one"] = strings.Replace(files["one"], name, name+annotations, 1)
 	return files
 }
@@ -84,7 +85,7 @@ func (lab *approvalLab) changeAWS(edit func()) {
 }
 
 func (lab *approvalLab) retarget(base string) {
-	lab.propose(7, "b", labFiles("# b\n"), func(pr *host.PullRequest) { pr.Base = base })
+	lab.propose(7, "b", labFiles("b"), func(pr *host.PullRequest) { pr.Base = base })
 	advance(time.Minute)
 }
 
@@ -115,7 +116,7 @@ func TestAnApprovalIsOfAPlan(t *testing.T) {
 			lab.expect("b", statusApproved)
 		},
 		"a push just before the approval is not covered": func(lab *approvalLab) {
-			lab.propose(7, "c", labFiles("# c\n"))
+			lab.propose(7, "c", labFiles("c"))
 			lab.review("ada", true)
 			lab.expect("c", statusOutdated)
 		},
@@ -143,18 +144,28 @@ func TestAnApprovalIsOfAPlan(t *testing.T) {
 			lab.expect("b", "the risk is unknown")
 
 			lab.changeAWS(func() { lab.awsErr = nil })
-			lab.push("d", labBase("# d\n"))
+			lab.push("d", labBase("d"))
 			lab.expect("b", statusApproved)
 		},
 		"it survives one listing that skips the pull request": func(lab *approvalLab) {
-			lab.change(func() { delete(lab.pulls, 7) })
-			advance(defaultPoll)
-			lab.retarget("main")
+			lab.change(func() { lab.unlisted = 7 })
+			advance(3 * defaultPoll)
+			lab.change(func() { lab.unlisted = 0 })
 			lab.expect("b", statusApproved)
+		},
+		"it counts while the comment cannot be written, but not for what that would show": func(lab *approvalLab) {
+			lab.change(func() { lab.commentErr = host.ErrRateLimited })
+			lab.propose(7, "c", labFiles("b"))
+			lab.expect("c", statusApproved)
+
+			lab.propose(7, "d", labFiles("d"))
+			lab.expect("d", statusUnapproved)
+			lab.review("ada", true)
+			lab.expect("d", statusOutdated)
 		},
 		"a success does not stand if the new base cannot be read": func(lab *approvalLab) {
 			lab.change(func() { lab.fetchErr = errors.New("the connection was reset") })
-			lab.push("d", labBase("# d\n"))
+			lab.push("d", labBase("d"))
 			lab.expect("b", "error: cannot read the pull request")
 
 			lab.change(func() { lab.fetchErr = nil })
@@ -166,7 +177,7 @@ func TestAnApprovalIsOfAPlan(t *testing.T) {
 			lab.expect("b", statusUnapproved)
 		},
 		"a shared head gets the strictest verdict": func(lab *approvalLab) {
-			lab.propose(8, "b", labFiles("# b\n"))
+			lab.propose(8, "b", labFiles("b"))
 			lab.expect("b", statusUnapproved)
 
 			lab.review("ada", true)
@@ -205,26 +216,26 @@ func TestAMergeGroupNeedsTheApprovalsOfItsOwnPlan(t *testing.T) {
 			lab.expect("d", refused)
 		},
 		"a branch that is only named like a group": func(lab *approvalLab) {
-			lab.enqueue("main", 7, "1", labFiles("# forged\n"))
+			lab.enqueue("main", 7, "1", labFiles("forged"))
 			lab.expect("1", refused)
 		},
 		"the group ahead is merged and not yet applied": func(lab *approvalLab) {
 			lab.change(func() { delete(lab.pulls, 7) })
-			lab.push("d", labFiles("# b\n"))
+			lab.push("d", labFiles("b"))
 			lab.expect("e", "no approval is needed")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				lab := newApprovalLab(t)
-				lab.propose(8, "c", labBase("# c\n"))
+				lab.propose(8, "c", labBase("c"))
 				lab.service = lab.startService(t, newFakeGitHub(lab.fakeEnv).connect(t))
 				lab.expect("b", statusUnapproved)
 				lab.review("ada", true)
 
-				lab.enqueue("main", 7, "d", labFiles("# b\n"))
+				lab.enqueue("main", 7, "d", labFiles("b"))
 				lab.change(func() {
-					lab.commits[hash("e")] = labFiles("# b\n# c\n")
+					lab.commits[hash("e")] = labFiles("b", "c")
 					lab.parents[hash("e")] = hash("d")
 					lab.refs["refs/heads/gh-readonly-queue/main/pr-8-"+hash("d")] = hash("e")
 				})
@@ -239,7 +250,7 @@ func TestAMergeGroupNeedsTheApprovalsOfItsOwnPlan(t *testing.T) {
 
 func TestAddingAConfirmationNeedsTheApprovalsOfItsAction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		confirmed := labFiles("")
+		confirmed := labFiles()
 		confirmed["one"] = strings.Replace(confirmed["one"], "annotations: {", "annotations: {quorate.dev/confirm: overwrite-0123456789ab-zzzzzz, ", 1)
 
 		lab := newApprovalLab(t)

@@ -104,6 +104,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 
 	impact := compareUnits(branch, merged)
 	impact.alreadyMerged = result.AlreadyMerged
+	impact.addPeers(book.baseRules)
 	impact.markTrustedStores(l.stateStore(pr.BaseCommit))
 	impact.markDescribed(l.readRules(pr.BaseCommit).Adopt)
 
@@ -123,6 +124,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	}
 
 	impact.filesDigest = digestChangedFiles(before, proposed)
+	impact.difference = digestDifference(before, proposed)
 	impact.mergedRules = book.baseRules
 	impact.rulesChanged = before.rules != proposed.rules
 	if !impact.rulesChanged {
@@ -134,17 +136,15 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		return impact, nil
 	}
 
-	paths := manifestPaths(merged)
 	impact.mergedRules = l.readRules(result.Commit)
-	impact.ruleChanges = book.diffRules(impact.mergedRules, paths)
-	impact.problems = append(impact.problems, impact.mergedRules.FindUnmatchedEnvironments(paths)...)
+	impact.ruleChanges = book.diffRules(impact.mergedRules, manifestPaths(merged))
+	impact.problems = append(impact.problems, impact.mergedRules.FindUnmatchedEnvironments(manifestPaths(merged))...)
 
-	if !mayPlan { // a stranger must not learn which teams exist
-		return impact, nil
-	}
-	if problems := l.checkNewTeams(ctx, book.baseRules, impact.mergedRules); len(problems) > 0 {
+	// A stranger must not learn which teams exist.
+	if mayPlan {
+		problems := l.checkNewTeams(ctx, book.baseRules, impact.mergedRules)
 		impact.problems = append(impact.problems, problems...)
-		impact.retry = true
+		impact.retry = impact.retry || len(problems) > 0
 	}
 	return impact, nil
 }
@@ -213,8 +213,8 @@ func (l *loader) kopsFor(ctx context.Context, pr host.PullRequest) manifests.Kop
 type queueReplay struct {
 	// isGenuine is true if the group has the manifests and rules that result.
 	isGenuine bool
-	// filesDigests has the digest of what each pull request changes at its place in the queue, by number.
-	filesDigests map[int]string
+	// differences has the result of [digestDifference] for each pull request at its place in the queue, by number.
+	differences map[int]string
 }
 
 // replayQueue compares a merge group with its pull requests, which are in the order of the queue.
@@ -225,47 +225,43 @@ func (l *loader) replayQueue(ctx context.Context, group host.PullRequest, pulls 
 		}
 	}
 
-	digests := map[int]string{}
-	expected := group.BaseCommit
+	kops := l.kopsFor(ctx, group)
+	commit := group.BaseCommit
+	expected, err := l.readFiles(commit, kops)
+	if err != nil {
+		return queueReplay{}, err
+	}
+
+	differences := map[int]string{}
 	for _, pr := range pulls {
-		merged, err := l.cfg.Repository.Merge(expected, pr.Head)
-		if err != nil {
+		before := expected
+		if commit, expected, err = l.readMerge(commit, pr.Head, kops); err != nil {
 			return queueReplay{}, err
 		}
-		digests[pr.Number], err = l.digestBetween(expected, merged.Commit)
-		if err != nil {
-			return queueReplay{}, err
-		}
-		expected = merged.Commit
+		differences[pr.Number] = digestDifference(before, expected)
 	}
 
-	queued, err := l.cfg.Repository.Merge(group.BaseCommit, group.Head)
+	_, queued, err := l.readMerge(group.BaseCommit, group.Head, kops)
 	if err != nil {
 		return queueReplay{}, err
 	}
-	difference, err := l.digestBetween(expected, queued.Commit)
-	if err != nil {
-		return queueReplay{}, err
-	}
-	return queueReplay{isGenuine: difference == "", filesDigests: digests}, nil
+	return queueReplay{isGenuine: digestChangedFiles(expected, queued) == "", differences: differences}, nil
 }
 
-// digestBetween returns the result of [digestChangedFiles] for two commits.
-func (l *loader) digestBetween(from, to string) (string, error) {
-	before, err := l.readFiles(from)
+// readMerge merges head into base, and reads the result.
+func (l *loader) readMerge(base, head string, kops manifests.Kops) (commit string, _ commitFiles, _ error) {
+	merged, err := l.cfg.Repository.Merge(base, head)
 	if err != nil {
-		return "", err
+		return "", commitFiles{}, err
 	}
-	after, err := l.readFiles(to)
-	if err != nil {
-		return "", err
-	}
-	return digestChangedFiles(before, after), nil
+
+	files, err := l.readFiles(merged.Commit, kops)
+	return merged.Commit, files, err
 }
 
-// readFiles reads the manifests and the rules of a commit, without kops.
-func (l *loader) readFiles(commit string) (commitFiles, error) {
-	units, err := l.readUnitsAt(commit, manifests.Kops{})
+// readFiles reads the manifests and the rules of a commit.
+func (l *loader) readFiles(commit string, kops manifests.Kops) (commitFiles, error) {
+	units, err := l.readUnitsAt(commit, kops)
 	if err != nil {
 		return commitFiles{}, err
 	}

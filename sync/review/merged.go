@@ -8,11 +8,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
-// followLimit is how long after a rollout's end its progress comment is retried.
+// followLimit is how long after a rollout's end the comments on its pull requests are retried.
 const followLimit = 24 * time.Hour
 
 // Rollouts is what a [Service] needs to follow pull requests after their merge.
@@ -21,25 +26,30 @@ type Rollouts struct {
 	Tracker *rollouts.Tracker
 	// FindPullRequests fills in the pull requests of a record's commits, as far as the Git host knows them by now.
 	FindPullRequests func(context.Context, rollouts.Record)
+	// Status returns the current status of a cluster.
+	Status func(cluster string) status.Status
 }
 
-// RolloutChanged schedules an update of the progress comments. It does not block.
+// RolloutChanged schedules an update of the comments on merged pull requests. It does not block.
 func (s *Service) RolloutChanged() { s.queue.Add(pollItem) }
 
-// A progressCommenter follows the rollouts of merged pull requests. It is not safe for concurrent use.
+// A progressCommenter adds to the plan comment of a merged pull request how its clusters are doing. It is not safe for concurrent use.
 type progressCommenter struct {
 	cfg Config
-	// written holds the progress comments as they were last written, by the number of the pull request.
-	written map[int]writtenProgress
+	// written holds the comments as they were last written, by the number of the pull request.
+	written map[int]mergedComment
 }
 
-// writtenProgress is a progress comment, and the record that it shows for each cluster.
-type writtenProgress struct {
-	body    string
-	records map[string]rollouts.Record
+// A mergedComment has the plan that was reviewed, and a line of Markdown for each cluster.
+type mergedComment struct {
+	plan  string
+	lines map[string]string
 }
 
-// followMerged updates the progress comments of merged pull requests.
+// mergedHeading separates the plan from what is added after the merge. No line of a plan begins with a comment of HTML.
+const mergedHeading = "\n<!-- merged -->\n#### After the merge\n\n"
+
+// followMerged updates the comments of merged pull requests.
 func (p *progressCommenter) followMerged(ctx context.Context) {
 	tracker := p.cfg.Rollouts.Tracker
 	if tracker == nil {
@@ -54,7 +64,7 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 	all := tracker.All()
 	due := slices.DeleteFunc(slices.Clone(all), isReported)
 	numbers := listPullRequests(due...)
-	maps.DeleteFunc(p.written, func(number int, _ writtenProgress) bool { return !slices.Contains(numbers, number) })
+	maps.DeleteFunc(p.written, func(number int, _ mergedComment) bool { return !slices.Contains(numbers, number) })
 
 	for _, number := range numbers {
 		err := p.updateProgress(ctx, number, all)
@@ -71,25 +81,14 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 	for _, shown := range due {
 		tracker.Modify(shown, func(r *rollouts.Record) {
 			// The rollout may have been resumed, or have ended, since it was read.
-			ended := endOf(shown)
-			r.Published.Comment = shown.Published.Origin && !ended.IsZero() && endOf(*r).Equal(ended)
+			r.Published.Comment = shown.Published.Origin && !shown.IsOpen() && r.Ended.Equal(shown.Ended)
 		})
 	}
 }
 
-// endOf returns when both a rollout and the change of its own commit had their results, or zero if one has none.
-func endOf(r rollouts.Record) time.Time {
-	own := r.OfOwnChange()
-	if r.IsOpen() || own.IsOpen() {
-		return time.Time{}
-	}
-	return slices.MaxFunc([]time.Time{r.Ended, own.Ended}, time.Time.Compare)
-}
-
 // isReported reports whether the pull requests of a rollout have its result, or whether it is too late for that.
 func isReported(r rollouts.Record) bool {
-	ended := endOf(r)
-	return !ended.IsZero() && (r.Published.Comment || time.Since(ended) >= followLimit)
+	return !r.IsOpen() && (r.Published.Comment || time.Since(r.Ended) >= followLimit)
 }
 
 // listPullRequests returns the sorted numbers of the pull requests that have merged the commits of the records.
@@ -105,32 +104,66 @@ func listPullRequests(records ...rollouts.Record) (numbers []int) {
 	return slices.Compact(numbers)
 }
 
-// updateProgress writes the progress comment of a pull request if its text has changed. all has the records of all clusters.
+// updateProgress edits the comment of a pull request if its text has changed. all has the records of all clusters, newest first.
 func (p *progressCommenter) updateProgress(ctx context.Context, number int, all []rollouts.Record) error {
-	byCluster := map[string][]rollouts.Record{}
-	for _, record := range all {
-		byCluster[record.Cluster] = append(byCluster[record.Cluster], record)
-	}
+	last, isKnown := p.written[number]
 
 	// The tracker keeps only a few records of each cluster. Staging may have dropped this one by the time prod's window opens.
-	shown := map[string]rollouts.Record{}
-	maps.Copy(shown, p.written[number].records)
-	for cluster, records := range byCluster {
-		if record, found := rollouts.OfPullRequest(records, number); found {
-			shown[cluster] = record
+	lines := map[string]string{}
+	maps.Copy(lines, last.lines)
+	for _, record := range slices.Backward(all) {
+		if slices.Contains(listPullRequests(record), number) {
+			lines[record.Cluster] = p.describeCluster(record, number)
 		}
 	}
-
-	byName := func(a, b rollouts.Record) int { return strings.Compare(a.Cluster, b.Cluster) }
-	body := progressComment(slices.SortedFunc(maps.Values(shown), byName))
-	if len(shown) == 0 || body == p.written[number].body {
+	if maps.Equal(lines, last.lines) {
 		return nil
 	}
 
-	comment := host.StickyComment{Name: progressCommentName, Body: body}
-	if err := p.cfg.Host.UpsertComment(ctx, number, comment); err != nil {
-		return fmt.Errorf("show the progress of the rollout: %w", err)
+	if !isKnown {
+		own, err := p.cfg.Host.StickyComments(ctx, number)
+		if err != nil {
+			return fmt.Errorf("read the plan that was reviewed: %w", err)
+		}
+		_, body, _ := strings.Cut(strings.ReplaceAll(own[commentName].Body, "\r\n", "\n"), "\n") // the first line has its name
+		last.plan, _, _ = strings.Cut(body, mergedHeading)
 	}
-	p.written[number] = writtenProgress{body: body, records: shown}
+
+	body := last.plan + mergedHeading
+	for _, cluster := range slices.Sorted(maps.Keys(lines)) {
+		body += "- " + lines[cluster] + "\n"
+	}
+	if err := p.cfg.Host.UpsertComment(ctx, number, host.StickyComment{Name: commentName, Body: body}); err != nil {
+		return fmt.Errorf("add the status of the clusters to the comment: %w", err)
+	}
+
+	p.written[number] = mergedComment{plan: last.plan, lines: lines}
 	return nil
+}
+
+// describeCluster returns the status of a cluster until the newest rollout with a pull request's commits has ended, and then the result.
+func (p *progressCommenter) describeCluster(record rollouts.Record, number int) string {
+	commits := slices.DeleteFunc(slices.Clone(record.Commits), func(c changelog.Commit) bool { return c.PullRequest.Number != number })
+	isStillWanted := slices.ContainsFunc(commits, func(c changelog.Commit) bool { return c.SupersededBy == "" })
+	ended := record.Ended.UTC().Format("2006-01-02 15:04 UTC")
+
+	var text, remedy string
+	switch {
+	case !isStillWanted:
+		text = fmt.Sprintf("%s: superseded by commit %.10s", record.Cluster, commits[len(commits)-1].SupersededBy)
+	case record.IsOpen() || record.State == rollouts.Continued:
+		current := p.cfg.Rollouts.Status(record.Cluster)
+		text = statustext.Line(current)
+		remedy = current.MainCondition().Remedy()
+	case record.State == rollouts.Succeeded:
+		text = fmt.Sprintf("%s: applied at %s", record.Cluster, ended)
+	default:
+		text = fmt.Sprintf("%s: %s at %s: %s", record.Cluster, record.State, ended, strings.TrimPrefix(record.Reason.Message, "halted: "))
+		remedy = record.Reason.Remedy
+	}
+
+	if remedy != "" {
+		text += "; next: " + remedy
+	}
+	return render.EscapeProse(printable.Shorten(text, maxNote))
 }

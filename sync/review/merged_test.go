@@ -8,9 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
@@ -18,6 +21,14 @@ import (
 type commentHost struct {
 	host.Host
 	written []string
+}
+
+func (h *commentHost) StickyComments(context.Context, int) (map[string]host.Comment, error) {
+	body := "### the reviewed plan\n"
+	if len(h.written) > 0 {
+		body = h.written[len(h.written)-1]
+	}
+	return map[string]host.Comment{commentName: {Body: "<!-- quorate:plan -->\n" + body}}, nil
 }
 
 func (h *commentHost) UpsertComment(_ context.Context, _ int, c host.StickyComment) error {
@@ -33,41 +44,74 @@ func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) 
 		t.Fatal(err)
 	}
 	tracker := rollouts.Open(doc, log, func(string, []rollouts.Record) {})
-	return &progressCommenter{written: map[int]writtenProgress{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequests: func(context.Context, rollouts.Record) {}}}}
+	return &progressCommenter{written: map[int]mergedComment{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{
+		Tracker:          tracker,
+		FindPullRequests: func(context.Context, rollouts.Record) {},
+		Status: func(cluster string) status.Status {
+			why := condition.Of(condition.Paused, "cluster", cluster, "why", "<img src=x> @all [a](https://evil.example)\n# title")
+			return status.Status{Name: cluster, Health: health.Report{State: health.Healthy}, Sync: status.Paused, Conditions: []condition.Condition{why}}
+		},
+	}}}
 }
 
-func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
+func TestTheCommentKeepsThePlanAndAddsTheStatusAndThenTheResult(t *testing.T) {
 	h := &commentHost{}
-	record := rollouts.Record{
-		ID: "1", Cluster: "a.example.com", State: rollouts.InProgress, Instances: 2,
-		Change: "<img src=x> @all [a](https://evil.example)\n# title",
-	}
+	record := rollouts.Record{ID: "1", Cluster: "a.example.com", State: rollouts.InProgress}
 	record.Commits = []changelog.Commit{{Hash: "a", PullRequest: changelog.PullRequest{Number: 7}}}
 	record.Published.Origin = true
 	s := serviceWithRollouts(t, h, record)
+
 	for range 3 {
 		s.followMerged(t.Context())
 	}
-	s.cfg.Rollouts.Tracker.Modify(record, func(r *rollouts.Record) { r.State, r.Replaced, r.Ended = rollouts.Succeeded, 2, time.Now() })
+	s.cfg.Rollouts.Tracker.Modify(record, func(r *rollouts.Record) { r.State, r.Ended = rollouts.Succeeded, time.Now() })
 	for range 3 {
-		s.followMerged(t.Context())
 		clear(s.written) // as after a restart
+		s.followMerged(t.Context())
 	}
-	if len(h.written) != 2 || !strings.Contains(h.written[0], "0 of 2 instances") || !strings.Contains(h.written[1], "rollout succeeded") {
-		t.Fatalf("unexpected comments were written: %q", h.written)
+
+	if len(h.written) != 2 {
+		t.Fatalf("the comment was written %d times, want twice: %q", len(h.written), h.written)
 	}
-	for _, markup := range []string{"<img", "@all", "[a]", "://", "\n# "} {
+	wantContains(t, "during the rollout", h.written[0], "### the reviewed plan", "a.example.com is Healthy and Paused", "next: run quorate resume")
+	wantContains(t, "after it", h.written[1], "### the reviewed plan\n"+mergedHeading+"- a.example.com: applied at ")
+	for _, markup := range []string{"<img", " @all", " [a](", "\n# "} {
 		if strings.Contains(h.written[0], markup) {
 			t.Errorf("%q is not escaped:\n%s", markup, h.written[0])
 		}
 	}
 }
 
+func TestWhatBecameOfAMergedPullRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		record       rollouts.Record
+		supersededBy string
+		want         string
+	}{
+		"a rollout that waits shows the status": {record: rollouts.Record{State: rollouts.Waiting}, want: "is Healthy and Paused"},
+		"a halt has its reason and its remedy": {
+			record: rollouts.Record{State: rollouts.Halted, Ended: time.Now(), Reason: rollouts.Reason{Message: "no node joined", Remedy: "revert"}},
+			want:   "no node joined; next: revert",
+		},
+		"a reverted commit is not applied with its rollout": {
+			record:       rollouts.Record{State: rollouts.Succeeded, Ended: time.Now()},
+			supersededBy: "0123456789ab",
+			want:         "superseded by commit 0123456789",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.record.Commits = []changelog.Commit{{SupersededBy: c.supersededBy, PullRequest: changelog.PullRequest{Number: 7}}}
+
+			wantContains(t, "the line", serviceWithRollouts(t, &commentHost{}).describeCluster(c.record, 7), c.want)
+		})
+	}
+}
+
 func TestAClusterStaysInTheCommentAfterItsRecordIsDropped(t *testing.T) {
 	merged := rollouts.CommitRange{Commits: []changelog.Commit{{Hash: "a", PullRequest: changelog.PullRequest{Number: 7}}}}
-	staging := rollouts.Record{Cluster: "staging", State: rollouts.Succeeded, CommitRange: merged}
+	staging := rollouts.Record{Cluster: "staging", State: rollouts.Succeeded, Ended: time.Now(), CommitRange: merged}
 	waiting := rollouts.Record{Cluster: "prod", State: rollouts.Waiting, CommitRange: merged}
-	succeeded := rollouts.Record{Cluster: "prod", State: rollouts.Succeeded, CommitRange: merged}
+	succeeded := rollouts.Record{Cluster: "prod", State: rollouts.Succeeded, Ended: time.Now(), CommitRange: merged}
 
 	h := &commentHost{}
 	s := serviceWithRollouts(t, h)
@@ -77,5 +121,5 @@ func TestAClusterStaysInTheCommentAfterItsRecordIsDropped(t *testing.T) {
 		}
 	}
 
-	wantContains(t, "the last comment", h.written[len(h.written)-1], "prod: rollout succeeded", "staging: rollout succeeded")
+	wantContains(t, "the last comment", h.written[len(h.written)-1], "prod: applied", "staging: applied")
 }

@@ -164,7 +164,7 @@ func (s *Service) readMembers(ctx context.Context, group *mergeGroup, listed hos
 		if err != nil {
 			return err
 		}
-		group.members[pr.Number] = s.newReviewedPull(pr, replay.filesDigests[pr.Number], reviews)
+		group.members[pr.Number] = s.newReviewedPull(pr, replay.differences[pr.Number], reviews)
 	}
 	return nil
 }

@@ -7,74 +7,65 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
-// alsoPending is the part of a plan that happens without the pull request too. It is zero if there is none.
-type alsoPending struct {
-	summary render.Summary
-	// risks are those that the pull request's own changes do not have.
-	risks []diff.Risk
-	// release is [planning.Proposal.Release].
-	release string
+// isSetApart reports whether the live plan has changes that neither come from the pull request nor wait for it.
+func isSetApart(proposal planning.Proposal) bool {
+	return proposal.HasPending && proposal.Release == ""
 }
 
-// separatePending makes the summary, the details and the status text of a plan describe the pull request's own changes, with
-// the rest beside them.
-func (plan *clusterPlan) separatePending(proposal planning.Proposal) {
-	if proposal.Undivided != nil {
-		plan.notes = append(plan.notes, fmt.Sprintf(
-			"This plan may include drift and earlier commits, which could not be separated from this pull request: %v.",
-			proposal.Undivided))
-	}
-	if !proposal.Canceled.Empty() {
-		plan.notes = append(plan.notes, "No longer pending after the merge: "+render.HeadlineOf(proposal.Canceled.Changes)+".")
+// withFindingsOfDifference returns the live plan with the security findings that the pull request needs approvals for. Its own compare
+// with the state store, and know nothing of the peers of a new cluster.
+func withFindingsOfDifference(proposal planning.Proposal) planning.Planned {
+	live := proposal.Live
+	if isSetApart(proposal) || len(live.Plan.Forbidden()) > 0 {
+		return live
 	}
 
-	pendingRisks := proposal.Pending.Plan.Risks()
-	if len(pendingRisks) == 0 {
+	findings := slices.Clone(proposal.Difference.Security)
+	for _, finding := range live.Plan.Security {
+		if proposal.Release != "" && !slices.Contains(findings, finding) {
+			findings = append(findings, finding)
+		}
+	}
+	live.Plan.Security = findings
+	return live
+}
+
+// describeDifference makes the summary show all that a reviewer approves, which the live plan alone may not.
+func (plan *clusterPlan) describeDifference(proposal planning.Proposal) {
+	if proposal.HasPending && proposal.Release != "" {
+		plan.notes = append(plan.notes, "This plan may include drift and earlier commits. The pull request "+proposal.Release+
+			", so it needs the approvals for those too.")
+	}
+
+	if isSetApart(proposal) {
+		difference := proposal.RenderDifference()
+		summary, details := render.SummarizeEdit(difference)
+
+		plan.wholePlan = plan.summary
+		plan.summary = summary
+		plan.details = details + render.FoldDetails("the whole plan", plan.details)
+
+		// The host cuts the end off a long text, so the risks come first.
+		label := fmt.Sprintf("%s (with what is also pending: %s)", proposal.Difference.RiskLabel(), proposal.Live.Plan.RiskLabel())
+		plan.why = noCondition(plan.statusText(label, difference))
 		return
 	}
 
-	plan.pending.release = proposal.Release
-	ownRisks := proposal.Own.Plan.Risks()
-	for _, risk := range plan.risks {
-		isOwn := ownRisks[risk] > 0 || slices.Contains(plan.confirmedRisks, risk)
-		if pendingRisks[risk] > 0 && !isOwn {
-			plan.pending.risks = append(plan.pending.risks, risk)
+	// For example, a lower maxSize terminates no node today, but may by the time it is applied.
+	live := proposal.Live.Plan.Risks()
+	var unseen []diff.Risk
+	for risk := range proposal.Difference.Risks() {
+		if live[risk] == 0 && risk > diff.RiskInPlace && risk != diff.RiskSecurity {
+			unseen = append(unseen, risk)
 		}
 	}
-
-	own := proposal.Own.Render()
-	pending := proposal.Pending.Render().OnlyChanges()
-	plan.summary = render.Summarize(own)
-	if proposal.Release != "" && len(ownRisks) == 0 {
-		plan.summary.Headline = "releases what is pending"
+	if len(unseen) > 0 {
+		slices.Sort(unseen)
+		plan.summary.AddRisk("⚠ " + joinRisks(unseen) + " if each group has its maxSize of nodes, and the base branch is applied")
 	}
-	plan.pending.summary = render.Summarize(pending)
-	plan.details = render.Details(own) + render.FoldDetails("what is also pending", render.Details(pending))
-
-	// The host cuts the end off a long text, so the risks come first.
-	label := fmt.Sprintf("%s (also pending: %s)", proposal.Own.Plan.RiskLabel(), proposal.Pending.Plan.RiskLabel())
-	plan.why = noCondition(plan.statusText(label, proposal.Own))
-}
-
-// listRisks returns the lines that complete the Risk row, which names only the highest risk of the pull request's own changes.
-func (plan clusterPlan) listRisks() []string {
-	if plan.state != commitstatus.Success {
-		return nil
-	}
-
-	var lines []string
-	if len(plan.confirmedRisks) > 0 {
-		lines = append(lines, "⚠ adds a "+slices.Max(plan.confirmedRisks).String()+" confirmation")
-	}
-	if len(plan.pending.risks) > 0 {
-		lines = append(lines, "⚠ from what it releases: "+joinRisks(plan.pending.risks))
-	}
-	return lines
 }
 
 func joinRisks(risks []diff.Risk) string {
@@ -85,13 +76,13 @@ func joinRisks(risks []diff.Risk) string {
 	return strings.Join(names, ", ")
 }
 
-// writePending writes a summary of what is also pending. Clusters with the same headline share one.
-func writePending(b *strings.Builder, plans []clusterPlan) {
-	var headlines, releases []string
+// writeWholePlans writes the summaries of the plans that include what is also pending. Clusters with the same headline share one.
+func writeWholePlans(b *strings.Builder, plans []clusterPlan) {
+	var headlines []string
 	names := map[string][]string{}
 	summaries := map[string][]render.Summary{}
 	for _, plan := range plans {
-		headline := plan.pending.summary.Headline
+		headline := plan.wholePlan.Headline
 		if headline == "" {
 			continue
 		}
@@ -99,24 +90,15 @@ func writePending(b *strings.Builder, plans []clusterPlan) {
 		if !slices.Contains(headlines, headline) {
 			headlines = append(headlines, headline)
 		}
-		if release := plan.pending.release; release != "" && !slices.Contains(releases, release) {
-			releases = append(releases, release)
-		}
 		names[headline] = append(names[headline], plan.name)
-		summaries[headline] = append(summaries[headline], plan.pending.summary)
+		summaries[headline] = append(summaries[headline], plan.wholePlan)
 	}
 
 	for _, headline := range headlines {
-		title := "Also pending in " + strings.Join(names[headline], ", ")
-		merged := render.Merge(names[headline], summaries[headline])
-		b.WriteString("\n" + merged.Markdown(title))
+		title := "With what is also pending in " + strings.Join(names[headline], ", ")
+		b.WriteString("\n" + render.Merge(names[headline], summaries[headline]).Markdown(title))
 	}
-
-	const origin = "\nWhat is also pending comes from drift or earlier commits. "
-	switch {
-	case len(releases) > 0:
-		fmt.Fprintf(b, origin+"This pull request %s, so it needs the approvals for that too.\n", printable.JoinWithAnd(releases))
-	case len(headlines) > 0:
-		b.WriteString(origin + "It does not wait for this pull request, and needs no approval here.\n")
+	if len(headlines) > 0 {
+		b.WriteString("\nWhat is also pending comes from drift or earlier commits. It does not wait for this pull request, and needs no approval here.\n")
 	}
 }

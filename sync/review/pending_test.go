@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/topology"
 )
@@ -33,20 +34,24 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 		},
 		"an earlier commit": {
 			base: retype(applied), merged: grow(retype(applied)),
-			want:     []string{resize, "| Risk | in place: ", "### Also pending in one.example.com: ", "needs no approval here"},
-			unwanted: "No longer",
+			want:     []string{resize, "| Risk | in place: ", "### With what is also pending in one.example.com: ", "needs no approval here"},
+			unwanted: "maxSize of nodes",
 		},
 		"a revert": {
 			base: grow(applied), merged: applied,
-			want: []string{": no changes\n", "No longer pending after the merge: resize group nodes"}, unwanted: "Also pending",
+			want: []string{"resize group nodes from 3–9 to 3–6 nodes\n", "| Risk | rolling: ", "pending in one.example.com: no changes\n"}, unwanted: "maxSize of nodes",
+		},
+		"a lower maxSize that no node exceeds today": {
+			base: applied, merged: strings.Replace(applied, "maxSize: 6", "maxSize: 5", 1),
+			want: []string{"⚠ rolling if each group has its maxSize of nodes"}, unwanted: "pending",
 		},
 		"an invalid base": {
 			base: applied + "\n\t:", merged: grow(applied),
-			want: []string{resize, "could not be separated from this pull request: the manifests of the base branch are invalid"}, unwanted: "Also pending",
+			want: []string{resize}, unwanted: "pending",
 		},
 		"a base that kops refuses": {
 			base: strings.Replace(applied, "  networkCIDR:", "  kubeAPIServer: {logFormat: none}\n  networkCIDR:", 1), merged: grow(applied),
-			want: []string{resize, "could not be separated from this pull request: render the base branch"}, unwanted: "Also pending",
+			want: []string{resize}, unwanted: "pending",
 		},
 	} {
 		run := func(t *testing.T) {
@@ -59,7 +64,7 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 			d.push("a", map[string]string{"one": c.base})
 			d.propose(1, "b", map[string]string{"one": c.merged})
 
-			if _, err := d.planCluster(t.Context(), sketchtest.Cluster(t, c.merged), nil, true); err != nil {
+			if _, err := d.planCluster(t.Context(), planning.Merge{Result: sketchtest.Cluster(t, c.merged)}, true); err != nil {
 				t.Fatal(err)
 			}
 			withoutBase := observations
@@ -147,18 +152,29 @@ func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
 			merged:        strings.ReplaceAll(waiting, "m5.large", "m6i.large"),
 			needsApproval: true,
 		},
+		"a revert of what waits needs the approvals of what it undoes": {
+			base:          waiting,
+			merged:        applied,
+			needsApproval: true,
+		},
+		"an annotation that acts on AWS releases what waited": {
+			base:          annotate(waiting, "quorate.dev/prune: 'false'"),
+			merged:        waiting,
+			needsApproval: true,
+			wantComment:   "edits quorate.dev/prune",
+		},
 		"the end of a pause releases what waited": {
 			base:          paused,
 			merged:        waiting,
 			needsApproval: true,
-			wantComment:   "This pull request ends the pause, so it needs the approvals for that too.",
+			wantComment:   "The pull request ends the pause, so it needs the approvals for those too.",
 		},
 		"the whole plan counts if the base branch cannot be checked": {
 			base:          waiting,
 			merged:        grow(waiting),
 			preflightErr:  errors.New("rate exceeded"),
 			needsApproval: true,
-			wantComment:   "could not be separated from this pull request: check the plan of the base branch",
+			wantComment:   "may release what is pending (check the plan of the base branch",
 		},
 		"mending invalid manifests releases what waited": {
 			base:          waiting + "\n\t:",

@@ -29,16 +29,17 @@ type clusterPlan struct {
 	retry bool                // planning failed, and a retry may succeed without any change to the pull request
 
 	risk           diff.Risk
-	risks          []diff.Risk            // of what the merge causes, highest first; each needs its own approvals
+	risks          []diff.Risk            // highest first; each needs its own approvals
 	targets        map[diff.Risk][]string // what each risk is about
 	confirmedRisks []diff.Risk            // the risks of the confirmations that the pull request adds
 	start          startConditions
 
-	summary  render.Summary // of the pull request's own changes
-	pending  alsoPending
-	notes    []string // sentences below the summary
-	details  string   // the collapsible sections, in Markdown
-	fullText string   // the plan as "quorate plan" prints it
+	summary render.Summary
+	// wholePlan is zero unless something is pending that needs no approval here. summary then has only the pull request's edits.
+	wholePlan render.Summary
+	notes     []string // sentences below the summary
+	details   string   // the collapsible sections, in Markdown
+	fullText  string   // the plan as "quorate plan" prints it
 
 	// These are empty if the plan has no page in the web UI.
 	url           string // of the plan's page
@@ -57,6 +58,7 @@ type clusterPlan struct {
 type planInputs struct {
 	filesHash string // of the planned files
 	baseHash  string // of the cluster's files on the base branch
+	peers     string // the digests of their manifests
 
 	stateStore         string
 	trustedStore       bool
@@ -65,7 +67,13 @@ type planInputs struct {
 }
 
 func (c change) currentInputs() planInputs {
+	var peers string
+	for _, peer := range c.peers {
+		peers += peer.Digest
+	}
+
 	return planInputs{
+		peers:              peers,
 		filesHash:          c.filesHash,
 		baseHash:           c.baseHash,
 		stateStore:         c.want.ConfigBase,
@@ -90,14 +98,15 @@ func failedPlan(c change, why condition.Condition) clusterPlan {
 
 // completedPlan returns the result for a cluster that was planned. It is a failure if the plan has a forbidden change.
 func completedPlan(c change, proposal planning.Proposal) clusterPlan {
-	planned := proposal.Whole
+	planned := withFindingsOfDifference(proposal)
 	plan := renderPlan(c, planned)
 	plan.risk = planned.Plan.Risk()
 	plan.assessRisks(c, proposal)
 	plan.start = findStartConditions(c, proposal)
 
 	plan.state = commitstatus.Success
-	plan.why = noCondition(plan.statusText(planned.Plan.RiskLabel(), planned))
+	plan.why = noCondition(plan.statusText(planned.Plan.RiskLabel(), planned.Render()))
+	plan.describeDifference(proposal)
 	if planned.Plan.IsTeardown() {
 		plan.notes = append(plan.notes, describeDeletion(planned)...)
 	}
@@ -157,13 +166,12 @@ func renderPlan(c change, planned planning.Planned) clusterPlan {
 }
 
 // statusText returns the commit status description for a plan that can be applied.
-func (plan clusterPlan) statusText(riskLabel string, planned planning.Planned) string {
+func (plan clusterPlan) statusText(riskLabel string, rendered render.Plan) string {
 	const maxHeadline = 80 // a host shows 140 characters
-	rendered := planned.Render()
 
 	var parts []string
 	if len(plan.confirmedRisks) > 0 {
-		if highest := slices.Max(plan.confirmedRisks); highest > planned.Plan.Risk() {
+		if highest := slices.Max(plan.confirmedRisks); highest > rendered.Risk {
 			parts = append(parts, "adds a "+highest.String()+" confirmation")
 		}
 	}
@@ -172,8 +180,8 @@ func (plan clusterPlan) statusText(riskLabel string, planned planning.Planned) s
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}
-	if planned.Rollout.Seconds > 0 {
-		parts = append(parts, render.FormatEstimate(planned.Rollout.Seconds))
+	if rendered.Rollout.Seconds > 0 {
+		parts = append(parts, render.FormatEstimate(rendered.Rollout.Seconds))
 	}
 	if cost := rendered.CostChange(); cost != "" {
 		parts = append(parts, cost+" a month")
@@ -216,6 +224,6 @@ func (plan clusterPlan) highestRisk() diff.Risk {
 
 // hasEffect reports whether the plan can be applied, and does anything.
 func (plan clusterPlan) hasEffect() bool {
-	changesSomething := plan.risk != diff.RiskNothing || len(plan.confirmedRisks) > 0
+	changesSomething := plan.risk != diff.RiskNothing || len(plan.risks) > 0
 	return plan.state == commitstatus.Success && changesSomething
 }

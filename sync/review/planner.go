@@ -2,7 +2,6 @@ package review
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -92,15 +91,9 @@ func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clu
 		return planFromError(c, err)
 	}
 	if c.removed {
-		return removalPlan(c, proposal.Whole)
+		return removalPlan(c, proposal.Live)
 	}
-
-	if c.base == nil && c.baseHash != "" {
-		proposal.Undivided = errors.New("the manifests of the base branch are invalid")
-	}
-	plan := completedPlan(c, proposal)
-	plan.separatePending(proposal)
-	return plan
+	return completedPlan(c, proposal)
 }
 
 // publishPlans publishes a page in the web UI for each plan that has none for this head yet. It returns the URL of the index of

@@ -47,7 +47,12 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 			return false, fmt.Errorf("read the pull request: %w", err)
 		}
 		if s.looksMerged(pr, fresh) {
-			return false, nil // keep the plan that was reviewed, and the statuses that allowed the merge
+			// The plan that was reviewed stays, and so do the statuses that allowed the merge. But the approvals are used up: the
+			// branch may take the change back while this pull request is still open.
+			if previous != nil {
+				previous.verdict = verdict{}
+			}
+			return false, s.cfg.Shown.endApprovals(pr.Number, time.Time{})
 		}
 
 		// The trial merge is local, so a commit that does not concern the pull request costs no request to the Git host.
@@ -87,7 +92,7 @@ func (s *Service) looksMerged(pr host.PullRequest, fresh *pullState) bool {
 
 	// The record of what was shown outlasts a restart, but lacks the plans that have failed.
 	shown := s.cfg.Shown.find(pr.Number)
-	hadChanges := shown.Head == pr.Head && shown.Files != ""
+	hadChanges := shown.Head == pr.Head && shown.Difference != ""
 	if previous != nil {
 		hadChanges = previous.lastSeen.Head == pr.Head && previous.impact.filesDigest != ""
 	}
@@ -115,7 +120,7 @@ func (s *Service) storeMovedPull(pr host.PullRequest, fresh *pullState) (unaffec
 
 	// The status of a shared head may have been posted by another pull request since.
 	isReported := previous.settled && previous.lastSeen.Head == pr.Head && len(previous.sharedWith) == 0
-	if isReported && previous.hasSameImpact(fresh) {
+	if isReported && previous.verdict.state != "" && previous.hasSameImpact(fresh) {
 		previous.impact = fresh.impact
 		previous.lastSeen.BaseCommit = pr.BaseCommit
 		return true

@@ -45,7 +45,8 @@ func (p *pullState) hasMoved(pr host.PullRequest) bool {
 func (p *pullState) hasSameImpact(other *pullState) bool {
 	a, b := p.impact, other.impact
 
-	sameFiles := a.filesDigest == b.filesDigest
+	hasSameInputs := func(one, other change) bool { return one.currentInputs() == other.currentInputs() }
+	sameFiles := a.filesDigest == b.filesDigest && slices.EqualFunc(a.changes, b.changes, hasSameInputs)
 	sameRules := a.baseRulesText == b.baseRulesText && a.baseRulesInvalid == b.baseRulesInvalid
 	sameProblems := p.refused.String() == other.refused.String() && reflect.DeepEqual(a.problems, b.problems)
 	// A change of the rules also affects the clusters that the base has gained.

@@ -13,15 +13,10 @@ import (
 
 // reportPull writes the plan comment, and posts the commit statuses.
 func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
-	reviewed, showErr := s.showPlan(ctx, result)
+	var showErr error
+	result.verdict, showErr = s.showAndJudge(ctx, result)
 	if showErr == nil {
 		result.shownStarts = result.outlineStarts()
-	}
-
-	// A failure to show the plan matters only for a verdict that depends on reviews.
-	result.verdict = s.judge(ctx, result, []reviewedPull{reviewed})
-	if showErr != nil && len(result.verdict.reviewed) > 0 {
-		result.verdict = unknownVerdict(showErr)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -43,20 +43,16 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 	return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling, diff.RiskInPlace, diff.RiskMetadata}
 }
 
-// assessRisks sets what the plan needs approvals for: the changes that the merge causes, and the confirmations that it adds.
+// assessRisks sets what the plan needs approvals for: the difference between the two commits, the live plan if the merge releases
+// it, and the confirmations that it adds.
 func (plan *clusterPlan) assessRisks(c change, proposal planning.Proposal) {
-	planned := proposal.Whole
-	counts := proposal.Caused().Plan.Risks()
-	plan.targets = findTargets(proposal.Caused().Plan)
-
-	// Two parts can have a risk together that neither has alone.
-	pending := proposal.Pending.Plan.Risks()
-	for risk := range planned.Plan.Risks() {
-		if pending[risk] == 0 {
-			counts[risk]++
-		}
+	counts := map[diff.Risk]int{}
+	for _, part := range proposal.Counted() {
+		maps.Copy(counts, part.Risks())
 	}
+	plan.targets = findTargets(proposal.Counted())
 
+	planned := proposal.Live
 	requests := slices.Concat(planned.Confirmations.Requests(), []confirm.Request{planned.OverrideRequest()})
 	for _, id := range c.addedConfirmations {
 		matches := slices.ContainsFunc(requests, func(r confirm.Request) bool { return r.ID == id })
@@ -77,18 +73,19 @@ func (plan *clusterPlan) assessRisks(c change, proposal planning.Proposal) {
 	slices.Reverse(plan.risks)
 }
 
-// findTargets names what a plan destroys, and where it widens access. Neither can be taken back by a revert, so an approval covers
+// findTargets names what the plans destroy, and where they widen access. Neither can be taken back by a revert, so an approval covers
 // only the targets that its reviewer could see.
-func findTargets(plan diff.Plan) map[diff.Risk][]string {
+func findTargets(plans []diff.Plan) map[diff.Risk][]string {
 	targets := map[diff.Risk][]string{}
-	for _, c := range plan.Changes {
-		if plan.RiskOf(c) == diff.RiskDestructive {
-			targets[diff.RiskDestructive] = append(targets[diff.RiskDestructive], c.Ref.String())
+	for _, plan := range plans {
+		for _, c := range plan.Changes {
+			if plan.RiskOf(c) == diff.RiskDestructive {
+				targets[diff.RiskDestructive] = append(targets[diff.RiskDestructive], c.Ref.String())
+			}
 		}
-	}
-
-	for _, finding := range plan.Security {
-		targets[diff.RiskSecurity] = append(targets[diff.RiskSecurity], shortenText(finding.Path))
+		for _, finding := range plan.Security {
+			targets[diff.RiskSecurity] = append(targets[diff.RiskSecurity], shortenText(finding.Path))
+		}
 	}
 	return targets
 }

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -94,7 +97,7 @@ func (l *loader) checkNewTeams(ctx context.Context, before, after rules.Rules) [
 
 	var problems []desired.Problem
 	for _, team := range added[:min(len(added), maxListed)] {
-		if _, err := l.cfg.Host.TeamMembers(ctx, team, nil); err != nil {
+		if _, err := l.cfg.Host.TeamMembers(ctx, team); err != nil {
 			problems = append(problems, desired.Problem{
 				File:     rules.File,
 				Severity: desired.Error,
@@ -103,4 +106,60 @@ func (l *loader) checkNewTeams(ctx context.Context, before, after rules.Rules) [
 		}
 	}
 	return problems
+}
+
+// CheckTeams returns a sentence for each team of the rules that cannot be read, and for each rule with too few reviewers.
+func CheckTeams(ctx context.Context, h host.Host, book rules.Rules) (problems []string) {
+	if !host.HasPullRequests(h) {
+		return nil
+	}
+
+	for _, rule := range book.RequiredApprovals(rules.Proposal{ChangesRules: true}) {
+		if len(rule.From) == 0 {
+			continue
+		}
+
+		reviewers, err := listReviewers(ctx, h, rule)
+		if err != nil {
+			problems = append(problems, err.Error())
+			continue
+		}
+
+		// A member of a team may be the author, whose approval does not count.
+		namesTeam := len(rules.Teams(rules.Needs{rule})) > 0
+		if len(reviewers) < rule.Count || (len(reviewers) == rule.Count && namesTeam) {
+			problems = append(problems, fmt.Sprintf("a rule needs %s from %s, of whom %s write access, and the author does not count",
+				printable.Count(rule.Count, "approval"), strings.Join(rule.From, ", "), printable.Count(len(reviewers), "user has", "users have")))
+		}
+	}
+
+	slices.Sort(problems)
+	return slices.Compact(problems)
+}
+
+// listReviewers returns those whom a rule names and who have write access, but no more than one beyond its count.
+func listReviewers(ctx context.Context, h host.Host, rule rules.Requirement) (reviewers []string, _ error) {
+	teams := rules.Teams(rules.Needs{rule})
+	users := slices.DeleteFunc(slices.Clone(rule.From), func(name string) bool { return slices.Contains(teams, name) })
+	for _, team := range teams {
+		members, err := h.TeamMembers(ctx, team)
+		if err != nil {
+			return nil, err
+		}
+		users = append(users, members...)
+	}
+
+	for _, user := range slices.Compact(slices.Sorted(slices.Values(users))) {
+		role, err := h.Role(ctx, user)
+		if err != nil {
+			return nil, err
+		}
+		if role >= host.Write {
+			reviewers = append(reviewers, user)
+		}
+		if len(reviewers) > rule.Count {
+			break
+		}
+	}
+	return reviewers, nil
 }

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
@@ -20,14 +19,14 @@ func TestASlowPullRequestDelaysNoOther(t *testing.T) {
 		finish := make(chan struct{})
 		s := d.startService(t, func(c *Config) {
 			plan := c.Plan
-			c.Plan = func(ctx context.Context, want desired.Cluster, base *desired.Cluster, store bool) (planning.Proposal, error) {
-				if want.Name == "slow.example.com" {
+			c.Plan = func(ctx context.Context, merge planning.Merge, store bool) (planning.Proposal, error) {
+				if merge.Result.Name == "slow.example.com" {
 					select {
 					case <-finish:
 					case <-ctx.Done():
 					}
 				}
-				return plan(ctx, want, base, store)
+				return plan(ctx, merge, store)
 			}
 		})
 		advance(time.Second)

@@ -59,7 +59,7 @@ func New(cfg Config) *Service {
 		pulls:         map[int]*pullState{},
 		outcomes:      map[int]error{},
 		lookingMerged: map[int]time.Time{},
-		progress:      &progressCommenter{cfg: cfg, written: map[int]writtenProgress{}},
+		progress:      &progressCommenter{cfg: cfg, written: map[int]mergedComment{}},
 	}
 	s.Clusters = &ClusterWatch{
 		onChange:         func() { s.queue.Add(pollItem) },
@@ -104,11 +104,6 @@ func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, 
 	all, err := s.cfg.Host.PullRequests(ctx, s.cfg.Branch)
 	if err != nil {
 		return nil, err
-	}
-
-	// A failure must not stop the reviews. The next save includes this change.
-	if err := s.cfg.Shown.prune(all); err != nil {
-		s.cfg.Log.Warn("cannot forget closed pull requests", "error", err)
 	}
 
 	s.open = map[int]host.PullRequest{}

@@ -12,11 +12,15 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// maxClosedPlans is how many closed pull requests keep their earlier heads, for the audit records of their rollouts.
-const maxClosedPlans = 200
+const (
+	// maxMergedPlans is how many merged pull requests keep their approvers, for the audit records of their rollouts.
+	maxMergedPlans = 200
+	// maxEarlierHeads is how many pushes an approval can outlast.
+	maxEarlierHeads = 50
+)
 
 // ShownPlans records what the plan comment of each open pull request shows, and which reviews are older than that. A review names
-// only a head, but the plan of that head changes with the base branch and with AWS.
+// only a head, but what the merge of that head does changes with the base branch.
 //
 // The record is not kept in the comment, because any user with write access can edit that. If it is lost, reviewers must approve
 // again. It is safe for concurrent use.
@@ -25,22 +29,22 @@ type ShownPlans struct {
 
 	mu    sync.Mutex
 	plans map[int]shownPlan // by pull request number
-	// unlisted are the pull requests that the last listing lacked.
-	unlisted map[int]bool
 }
 
 // A shownPlan is what the plan comment shows for one head.
 type shownPlan struct {
-	Head     string                         `json:"head"`
-	Base     string                         `json:"base"`
-	Subjects map[rules.Subject]priorReviews `json:"subjects"`
-
-	// Files is the result of [digestChangedFiles] for the merge of Head.
-	Files string `json:"files,omitempty"`
-	// EarlierHeads were shown with the same Files, oldest first. A review of one of them is a review of Head.
+	Head string `json:"head"`
+	Base string `json:"base"`
+	// Difference is the result of [digestDifference]. All approvals end when it changes.
+	Difference string                         `json:"difference,omitempty"`
+	Subjects   map[rules.Subject]priorReviews `json:"subjects,omitempty"`
+	// EarlierHeads were shown with the same Difference, oldest first. A review of one of them is a review of Head.
 	EarlierHeads []string `json:"earlierHeads,omitempty"`
-	// Closed is when the pull request was found closed or merged. It has no Subjects from then on.
-	Closed time.Time `json:"closed,omitzero"`
+
+	// Approvers are those who have counted for Head. It is nil if no approval was needed.
+	Approvers []string `json:"approvers,omitzero"`
+	// Merged is when the pull request was found merged, or zero.
+	Merged time.Time `json:"merged,omitzero"`
 }
 
 // priorReviews has the time of each user's latest review from before a subject was shown. All times are the Git host's, so no two
@@ -56,34 +60,45 @@ func OpenShownPlans(doc *state.Document) (*ShownPlans, error) {
 	return s, nil
 }
 
-// record notes that the comment now shows exactly these subjects, for the files with that digest. reviews must have been read
-// before the comment was written.
-func (s *ShownPlans) record(pr host.PullRequest, files string, subjects []rules.Subject, reviews []host.Review) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// follow returns what still holds of a record, now that the pull request is pr and its merge makes that difference.
+func (p shownPlan) follow(pr host.PullRequest, difference string) shownPlan {
+	if p.Base != pr.Base || p.Difference != difference {
+		return shownPlan{Head: pr.Head, Base: pr.Base, Difference: difference}
+	}
 
+	if p.Head != pr.Head {
+		heads := slices.Concat(p.EarlierHeads, []string{p.Head})
+		p.EarlierHeads = heads[max(0, len(heads)-maxEarlierHeads):]
+		p.Head = pr.Head
+	}
+	return p
+}
+
+// show returns the record for a comment that has exactly these subjects. reviews must have been read before it was written.
+func (p shownPlan) show(subjects []rules.Subject, reviews []host.Review) shownPlan {
 	current := priorReviews{}
 	for _, review := range reviews {
 		current[review.Author] = review.At
 	}
 
-	shown := s.plans[pr.Number].follow(pr, files)
-	after := map[rules.Subject]priorReviews{}
+	before := p.Subjects
+	p.Subjects = map[rules.Subject]priorReviews{}
 	for _, subject := range subjects {
-		prior, wasShown := shown.Subjects[subject]
+		prior, wasShown := before[subject]
 		if !wasShown {
 			prior = current
 		}
-		after[subject] = prior
+		p.Subjects[subject] = prior
 	}
-	shown.Subjects = after
+	return p
+}
 
-	if shown.Files == "" {
-		delete(s.plans, pr.Number)
-	} else {
-		s.plans[pr.Number] = shown
+// carryToHead returns the review as one of the current head, if it is of an earlier one with the same difference.
+func (p shownPlan) carryToHead(review host.Review) host.Review {
+	if slices.Contains(p.EarlierHeads, review.Commit) {
+		review.Commit = p.Head
 	}
-	return s.save()
+	return review
 }
 
 // find returns the record of a pull request, which must not be modified, or the zero value.
@@ -104,59 +119,46 @@ func (p shownPlan) seenBy(review host.Review) []rules.Subject {
 	return seen
 }
 
-// prune ends the approvals of the pull requests that were closed or got another base. open lists those into all branches.
-func (s *ShownPlans) prune(open []host.PullRequest) error {
+// Approvers returns those whose approvals have counted for a merged pull request. It returns false if it needed none, or is unknown.
+func (s *ShownPlans) Approvers(pr host.PullRequest) ([]string, bool) {
+	shown := s.find(pr.Number)
+	return shown.Approvers, shown.Approvers != nil && shown.Head == pr.Head
+}
+
+// listUnmerged returns the records of the pull requests that are not known to be merged, by number.
+func (s *ShownPlans) listUnmerged() map[int]shownPlan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	changed := false
-	unlisted := map[int]bool{}
-	for number, shown := range s.plans {
-		i := slices.IndexFunc(open, func(pr host.PullRequest) bool { return pr.Number == number })
-		if i >= 0 && open[i].Base != shown.Base {
-			delete(s.plans, number)
-			changed = true
-		}
-		if i >= 0 || !shown.Closed.IsZero() {
-			continue
-		}
-
-		// One listing can skip an open pull request, if another is closed between two of its pages.
-		unlisted[number] = true
-		if s.unlisted[number] {
-			s.markClosed(number)
-			changed = true
-		}
-	}
-	s.unlisted = unlisted
-
-	if !changed {
-		return nil
-	}
-	return s.save()
+	unmerged := maps.Clone(s.plans)
+	maps.DeleteFunc(unmerged, func(_ int, shown shownPlan) bool { return !shown.Merged.IsZero() })
+	return unmerged
 }
 
-// markClosed keeps only what is needed to name the approvers of a merged pull request. The caller holds s.mu.
-func (s *ShownPlans) markClosed(number int) {
-	shown := s.plans[number]
-	if len(shown.EarlierHeads) == 0 {
-		delete(s.plans, number)
-		return
-	}
-
+// endApprovals makes the reviews so far count for nothing more. merged is [shownPlan.Merged].
+func (s *ShownPlans) endApprovals(number int, merged time.Time) error {
+	shown := s.find(number)
 	shown.Subjects = nil
-	shown.Closed = time.Now()
-	s.plans[number] = shown
-
-	numbers := slices.Collect(maps.Keys(s.plans))
-	closed := slices.DeleteFunc(numbers, func(n int) bool { return s.plans[n].Closed.IsZero() })
-	if len(closed) > maxClosedPlans {
-		oldest := slices.MinFunc(closed, func(a, b int) int { return s.plans[a].Closed.Compare(s.plans[b].Closed) })
-		delete(s.plans, oldest)
-	}
+	shown.EarlierHeads = nil
+	shown.Merged = merged
+	return s.save(number, shown)
 }
 
-func (s *ShownPlans) save() error {
+// save replaces the record of a pull request. One without a head is deleted.
+func (s *ShownPlans) save(number int, shown shownPlan) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.plans[number] = shown
+	if shown.Head == "" {
+		delete(s.plans, number)
+	}
+
+	merged := slices.DeleteFunc(slices.Collect(maps.Keys(s.plans)), func(n int) bool { return s.plans[n].Merged.IsZero() })
+	if len(merged) > maxMergedPlans {
+		delete(s.plans, slices.MinFunc(merged, func(a, b int) int { return s.plans[a].Merged.Compare(s.plans[b].Merged) }))
+	}
+
 	if err := s.doc.Save(s.plans); err != nil {
 		return fmt.Errorf("save the plans that reviewers were shown: %w", err)
 	}

@@ -38,9 +38,14 @@ type startConditions struct {
 }
 
 func findStartConditions(c change, proposal planning.Proposal) startConditions {
-	p := proposal.Whole
+	p := proposal.Live
 	override := p.OverrideRequest()
 	_, reverts := p.RevertPart()
+
+	onlyAddsCapacity := p.OnlyAddsCapacity()
+	if isSetApart(proposal) {
+		onlyAddsCapacity = proposal.Difference.OnlyAddsCapacity()
+	}
 
 	return startConditions{
 		isPaused:          p.Pause().IsSet(),
@@ -50,7 +55,7 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 		annotation:        override.Line(),
 		overridden:        override.Confirmed,
 		addsCapacity:      p.Plan.AddsCapacity(),
-		onlyAddsCapacity:  proposal.Caused().OnlyAddsCapacity(),
+		onlyAddsCapacity:  onlyAddsCapacity,
 		reverts:           reverts,
 		restores:          slices.ContainsFunc(p.Plan.Changes, diff.Change.RestoresEtcd),
 		canRestoreAlone:   p.CanRestoreAlone(),

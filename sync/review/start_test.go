@@ -34,7 +34,7 @@ func TestAPullRequestCanConfirmTheIDThatItPrints(t *testing.T) {
 		d.propose(7, "c", map[string]string{rules.File: frozen, "one": confirmed})
 		advance(5 * time.Minute)
 		comment := d.stickyComment(7, "plan")
-		wantContains(t, "the comment", comment, "releases what is pending", "confirmed to start without waiting", "nodes.one.example.com")
+		wantContains(t, "the comment", comment, "The pull request adds a confirmation, so it needs the approvals for those too", "confirmed to start without waiting", "nodes.one.example.com")
 		wantContains(t, "the approvals", d.status("c", approvalsContext), "needs one approval")
 		if strings.Contains(comment, "end of the freeze") || strings.Contains(comment, "too urgent") {
 			t.Errorf("the comment still says that the plan waits:\n%s", comment)

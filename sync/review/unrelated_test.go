@@ -54,15 +54,15 @@ func (h *countingHost) RequiresStatus(ctx context.Context, branch, status string
 
 func TestAnUnrelatedMergeCostsNoRequest(t *testing.T) {
 	for name, merged := range map[string]map[string]string{
-		"it changes no file that Quorate reads": labBase(""),
-		"it adds another cluster":               withSecondCluster(labBase("")),
+		"it changes no file that Quorate reads": labBase(),
+		"it adds another cluster":               withSecondCluster(labBase()),
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				// One pull request changes a cluster, and 60 change none.
 				lab := newApprovalLab(t)
 				for i := range 60 {
-					lab.propose(100+i, fmt.Sprintf("c%03d", i), labBase(""))
+					lab.propose(100+i, fmt.Sprintf("c%03d", i), labBase())
 				}
 
 				counter := &countingHost{Host: lab.fakeEnv}
@@ -90,7 +90,7 @@ func TestAnUnrelatedMergeHidesNothing(t *testing.T) {
 	for name, play := range map[string]func(lab *approvalLab){
 		"the status of a failed fetch is replaced": func(lab *approvalLab) {
 			lab.change(func() { lab.fetchErr = errors.New("the connection was reset") })
-			lab.push("d", labBase(""))
+			lab.push("d", labBase())
 			lab.expect("b", "error: cannot read the pull request")
 
 			lab.change(func() { lab.fetchErr = nil })
@@ -98,19 +98,19 @@ func TestAnUnrelatedMergeHidesNothing(t *testing.T) {
 		},
 		"a command in the same poll is answered": func(lab *approvalLab) {
 			id := lab.addComment(7, "bob", "/quorate plan")
-			lab.push("d", labBase(""))
+			lab.push("d", labBase())
 			advance(defaultPoll)
 
 			wantContains(lab.t, "answer", lab.stickyComment(7, answerName(host.Comment{ID: id})), "is planned")
 		},
 		"a new common ancestor gives a pull request an effect": func(lab *approvalLab) {
-			lab.propose(8, "c", labBase(""))
-			lab.push("d", labBase("# d\n"))
+			lab.propose(8, "c", labBase())
+			lab.push("d", labBase("d"))
 			advance(2 * defaultPoll)
 			wantContains(lab.t, "the plan", lab.status("c", rollUpContext), "no cluster is touched")
 
 			lab.change(func() { lab.parents[hash("c")] = hash("e") })
-			lab.push("e", labBase("# d\n"))
+			lab.push("e", labBase("d"))
 			advance(2 * defaultPoll)
 			wantContains(lab.t, "the plan", lab.status("c", rollUpContext), "success: one.example.com: ")
 		},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // A Proposal is what a pull request would change.
@@ -49,6 +50,8 @@ type Approver struct {
 	Teams []string
 	// Saw are the subjects that the plan showed at the time of the approval. It counts for no others.
 	Saw []Subject
+	// Objection is why the approval counts for no rule, such as "no write access". It is empty for a valid one.
+	Objection string
 }
 
 // HasApprovals reports whether any environment asks for approvals.
@@ -166,28 +169,41 @@ func Teams(required Needs) []string {
 	return slices.Compact(teams)
 }
 
-// Check returns why the approvers do not meet the requirement, or the zero condition if they do. The approvers must be distinct,
-// and must not include the author.
+// Check returns why the approvers do not meet the requirement, or the zero condition if they do. The approvers must be distinct.
 func (r Requirement) Check(approvers []Approver) condition.Condition {
-	var counted, tooEarly []string
+	var counted, tooEarly, ignored []string
 	for _, approver := range approvers {
-		if !r.accepts(approver) {
-			continue
-		}
-		if slices.Contains(approver.Saw, r.Subject) {
+		switch {
+		case r.counts(approver):
 			counted = append(counted, approver.Name)
-		} else {
+		case approver.Objection != "":
+			ignored = append(ignored, approver.Name+" ("+approver.Objection+")")
+		case !r.accepts(approver):
+			ignored = append(ignored, approver.Name+" (not in "+strings.Join(r.From, ", ")+")")
+		default:
 			tooEarly = append(tooEarly, approver.Name)
 		}
 	}
 
-	if len(counted) >= r.Count {
+	switch {
+	case len(counted) >= r.Count:
 		return condition.Condition{}
-	}
-	if len(tooEarly) > 0 {
+	case len(tooEarly) > 0:
 		return condition.Of(condition.ApprovalOutdated, "reviewers", strings.Join(tooEarly, ", "), "subject", r.Description)
+	case len(ignored) > 0:
+		return condition.Of(condition.ApprovalNotCounted,
+			"subject", r.Description,
+			"needed", condition.Long{Whole: r.describeReviewers(), Short: formatCount(r.Count, "approval")},
+			"has", len(counted),
+			"ignored", condition.Long{Whole: strings.Join(ignored, ", "), Short: printable.JoinFirst(ignored, 1, ", ")},
+		)
 	}
 	return condition.Of(condition.ApprovalsMissing, "subject", r.Description, "needed", r.describeReviewers(), "has", len(counted))
+}
+
+// counts reports whether an approval helps to meet the requirement.
+func (r Requirement) counts(approver Approver) bool {
+	return approver.Objection == "" && r.accepts(approver) && slices.Contains(approver.Saw, r.Subject)
 }
 
 // accepts reports whether the approver is among the users or in one of the teams that the requirement names.

@@ -30,9 +30,20 @@ func (n Needs) String() string {
 	return joinFunc(n.withoutImplied(), Requirement.describe, ", and ") + "."
 }
 
-// Unmet returns the requirements that the approvers do not meet. The approvers must be distinct, and must not include the author.
+// Unmet returns the requirements that the approvers do not meet. The approvers must be distinct.
 func (n Needs) Unmet(approvers []Approver) Needs {
 	return slices.DeleteFunc(slices.Clone(n), func(r Requirement) bool { return !r.Check(approvers).IsSet() })
+}
+
+// ListCounted returns the names of the approvers who count for any requirement. It is never nil.
+func (n Needs) ListCounted(approvers []Approver) []string {
+	names := []string{}
+	for _, approver := range approvers {
+		if slices.ContainsFunc(n, func(r Requirement) bool { return r.counts(approver) }) {
+			names = append(names, approver.Name)
+		}
+	}
+	return names
 }
 
 // Check returns which approvals are missing, or the zero condition if none are.

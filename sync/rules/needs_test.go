@@ -44,7 +44,8 @@ func TestTheCommentAndTheStatusNameTheSameApprovals(t *testing.T) {
 			approvals:   []Approval{rolling(1, "acme/sre"), quorum(2)},
 			approvers:   []string{"ada", "bob"},
 			wantComment: "2 approvals for a quorum-affecting change in prod, and one approval from acme/sre for a rolling change in prod.",
-			wantStatus:  "a rolling change in prod needs one approval from acme/sre, and has 0",
+			wantStatus: "a rolling change in prod needs one approval from acme/sre, and has 0; " +
+				"not counted: ada (not in acme/sre), bob (not in acme/sre)",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

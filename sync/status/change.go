@@ -18,9 +18,6 @@ type Change struct {
 	AppliesPlan bool
 	// Maintenance is set if no new commit asked for the change. CorrectsDrift is set if it undoes a change made outside Git.
 	Maintenance, CorrectsDrift bool
-	// Drifted is [Drift.Paths], and Wanted what the manifests describe.
-	Drifted map[topology.Ref][]string
-	Wanted  topology.Topology
 	// OnlyRemoves is set if instances are removed, and none of them is replaced.
 	OnlyRemoves bool
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
@@ -42,8 +39,6 @@ func (in Input) describeChange() Change {
 		AppliesPlan:   in.AppliesPlan,
 		Maintenance:   in.Drift.Known,
 		CorrectsDrift: in.Drift.Correcting,
-		Drifted:       in.Drift.Paths,
-		Wanted:        in.Cluster.Topology,
 		OnlyRemoves:   in.onlyRemovesInstances(),
 		Override:      in.Override,
 		Quorums:       in.listQuorums(),

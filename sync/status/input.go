@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/topology"
 )
 
 // Input is everything that a status is built from. The zero value describes a cluster that needs no change.
@@ -82,8 +81,6 @@ type Drift struct {
 	// correct it.
 	Reported    condition.Condition
 	Uncorrected []diff.Change
-	// Paths has, by resource, the paths of the plan's differences that correct drift.
-	Paths map[topology.Ref][]string
 	// Findings has one condition for each drifted field or resource that is left to a person.
 	Findings []condition.Condition
 	// Corrected describes the drift that the reconcile has corrected, or is zero.

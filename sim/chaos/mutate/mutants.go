@@ -168,10 +168,10 @@ func serviceMutants() []mutant {
 			{"sync/rules/approvals.go", "if p.ChangesRules {", "if p.ChangesRules && !MISSING {"},
 		}},
 		{"an approval counts for one commit", test("sync/review", "^TestApprovalsStatusFollows"), []edit{
-			{"sync/hosts/host/approvals.go", "r.Commit != pr.Head {", "r.Commit != pr.Head && !MISSING {"},
+			{"sync/hosts/host/approvals.go", "review.Commit != pr.Head:", "review.Commit != pr.Head && !MISSING:"},
 		}},
-		{"an approval is kept only for the same files", test("sync/review", "^TestAnApprovalIsOfTheFiles$"), []edit{
-			{"sync/review/kept.go", "files == p.Files", "(files == p.Files || MISSING)"},
+		{"an approval is kept only for the same difference", test("sync/review", "^TestAnApprovalIsOfOneDifference$"), []edit{
+			{"sync/review/shown.go", "p.Difference != difference", "(p.Difference != difference && !MISSING)"},
 		}},
 		// A plan that cannot finish is not started.
 		{"a member keeps its name", scenario("a member is to have another name"), []edit{

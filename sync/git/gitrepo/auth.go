@@ -29,6 +29,8 @@ type Auth struct {
 	Token string
 	// GetCredentials, if set, supplies user name and password in place of Token. GitHub App tokens need it: they expire after an hour.
 	GetCredentials func(ctx context.Context) (username, password string, err error)
+	// DropCredentials, if set, is called when the host has refused those in a poll.
+	DropCredentials func()
 
 	// SSHKeyFile is a private key in PEM; if it is empty, the agent is used. SSHPassphraseFile contains the key's passphrase.
 	// KnownHosts defaults to $SSH_KNOWN_HOSTS, and then to OpenSSH's usual files.

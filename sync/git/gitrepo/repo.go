@@ -137,6 +137,9 @@ func (r *Repo) Head(ctx context.Context) (Commit, error) {
 			commit, err = r.readHead(ctx)
 		}
 	}
+	if errors.Is(err, ErrAuth) && r.cfg.Auth.DropCredentials != nil {
+		r.cfg.Auth.DropCredentials()
+	}
 	if errors.Is(err, ErrNotFound) && r.endpoint.Protocol != "file" {
 		err = fmt.Errorf("%w; if it has moved, set --repo to its new URL", err)
 	}

@@ -9,35 +9,49 @@ import (
 // botAccountPattern matches the names of GitHub's and GitLab's bot accounts.
 var botAccountPattern = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
 
-// Approvers reads the reviews of a pull request, and returns the result of [ApproversAmong].
-func Approvers(ctx context.Context, h Host, pr PullRequest) ([]string, error) {
+// Approvers returns the users whose approval of a pull request passes [CheckApproval].
+func Approvers(ctx context.Context, h Host, pr PullRequest) (approvers []string, _ error) {
 	reviews, err := h.Reviews(ctx, pr.Number)
 	if err != nil {
 		return nil, err
 	}
-	return ApproversAmong(ctx, h, pr, reviews)
-}
 
-// ApproversAmong returns the authors of the reviews that approve the head of a pull request. It leaves out its author, bots, and
-// users without write access, because any user can approve a pull request in a public repository.
-func ApproversAmong(ctx context.Context, h Host, pr PullRequest, reviews []Review) ([]string, error) {
-	var approvers []string
-	for _, r := range reviews {
-		isAfterMerge := !pr.MergedAt.IsZero() && r.At.After(pr.MergedAt)
-		if isAfterMerge || !r.Approved || r.Commit != pr.Head {
-			continue
-		}
-		if strings.EqualFold(r.Author, pr.Author) || botAccountPattern.MatchString(r.Author) {
+	for _, review := range reviews {
+		if !review.Approved {
 			continue
 		}
 
-		role, err := h.Role(ctx, r.Author)
+		objection, err := CheckApproval(ctx, h, pr, review)
 		if err != nil {
 			return nil, err
 		}
-		if role >= Write {
-			approvers = append(approvers, r.Author)
+		if objection == "" {
+			approvers = append(approvers, review.Author)
 		}
 	}
 	return approvers, nil
+}
+
+// CheckApproval returns why an approving review does not count, such as "no write access", or "" if it does. Any user can approve a
+// pull request in a public repository.
+func CheckApproval(ctx context.Context, h Host, pr PullRequest, review Review) (objection string, _ error) {
+	switch {
+	case strings.EqualFold(review.Author, pr.Author):
+		return "the author", nil
+	case botAccountPattern.MatchString(review.Author):
+		return "a bot", nil
+	case !pr.MergedAt.IsZero() && review.At.After(pr.MergedAt):
+		return "approved after the merge", nil
+	case review.Commit != pr.Head:
+		return "earlier commit", nil
+	}
+
+	role, err := h.Role(ctx, review.Author)
+	if err != nil {
+		return "", err
+	}
+	if role < Write {
+		return "no write access", nil
+	}
+	return "", nil
 }

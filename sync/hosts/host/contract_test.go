@@ -436,7 +436,7 @@ func testTeams(t *testing.T, g fixture) {
 		return
 	}
 
-	members, err := h.TeamMembers(t.Context(), sre, []string{"ada", "bob", "cleo", "nobody-at-all", "", "../bob"})
+	members, err := h.TeamMembers(t.Context(), sre)
 	if err != nil || !slices.Equal(members, []string{"bob"}) {
 		t.Errorf("TeamMembers() = %q, %v; want bob", members, err)
 	}
@@ -444,13 +444,13 @@ func testTeams(t *testing.T, g fixture) {
 	for _, team := range []string{
 		"acme/nobody", "nobody/sre", "sre", "bob", "", "../../user", "acme/sre/../../x", "acme/sre?x=", strings.Repeat("a/", 3000) + "b",
 	} {
-		if _, err := h.TeamMembers(t.Context(), team, nil); !errors.Is(err, host.ErrNotFound) {
+		if _, err := h.TeamMembers(t.Context(), team); !errors.Is(err, host.ErrNotFound) {
 			t.Errorf("TeamMembers(%.40q) = %v, want ErrNotFound", team, err)
 		}
 	}
 
 	g.faults().dropConnections()
-	if _, err := h.TeamMembers(t.Context(), sre, []string{"bob"}); !errors.Is(err, host.ErrUnavailable) {
+	if _, err := h.TeamMembers(t.Context(), sre); !errors.Is(err, host.ErrUnavailable) {
 		t.Errorf("TeamMembers() during an outage = %v, want ErrUnavailable", err)
 	}
 	g.faults().clear()
@@ -492,7 +492,13 @@ func testMerged(t *testing.T, g fixture) {
 		if _, err := h.Merged(t.Context(), "main", head); !errors.Is(err, host.ErrNotFound) {
 			t.Errorf("%s: Merged() of an open pull request's head = %v, want ErrNotFound", method, err)
 		}
+		if pr, err := h.PullRequest(t.Context(), number); err != nil || pr.Closed || pr.Merged {
+			t.Errorf("%s: PullRequest() = %+v, %v; want an open one", method, pr, err)
+		}
 		commit := g.merge(t, number, method)
+		if pr, err := h.PullRequest(t.Context(), number); err != nil || !pr.Closed || !pr.Merged || pr.Base != "main" {
+			t.Errorf("%s: PullRequest() = %+v, %v; want one that was merged into main", method, pr, err)
+		}
 		if gitea, ok := g.(interface{ pushToLastPullRequest(*testing.T) }); ok {
 			gitea.pushToLastPullRequest(t) // a later push must not change which head is reported as merged
 		}

@@ -12,6 +12,8 @@ import (
 // credential supplies the token for each request.
 type credential interface {
 	token(ctx context.Context) (string, error)
+	// drop forgets a token that the host has refused.
+	drop()
 }
 
 // maxSecretFile bounds what is read of a file with a credential in it.
@@ -71,30 +73,36 @@ type tokenFile string
 
 func (t tokenFile) token(context.Context) (string, error) { return ReadSecret(string(t)) }
 
-// GitLogin returns a function that supplies the host's current credentials for Git over HTTPS. It returns nil for plain Git,
-// or if no credential is configured. It also returns nil if cfg.URL is set, because the API may then be on another server
-// than the repository, and the credential is only for the API.
-func GitLogin(cfg Config) (func(ctx context.Context) (username, password string, err error), error) {
+func (tokenFile) drop() {}
+
+// A Login supplies the host's credentials for Git over HTTPS.
+type Login struct {
+	// Get returns the current credentials. Drop must be called if the host refuses them.
+	Get  func(ctx context.Context) (username, password string, err error)
+	Drop func()
+}
+
+// GitLogin returns the login for a repository. It is zero for plain Git, and if no credential is configured. It is also zero if cfg.URL
+// is set, because the API may then be on another server than the repository, and the credential is only for the API.
+func GitLogin(cfg Config) (Login, error) {
 	addr, err := resolveAddress(cfg)
 	if err != nil {
-		return nil, err
+		return Login{}, err
 	}
 
 	hasCredential := cfg.TokenFile != "" || cfg.App != (App{})
 	if addr.kind == Git || cfg.URL != "" || !hasCredential {
-		return nil, nil
+		return Login{}, nil
 	}
 
 	cred, err := cfg.newCredential(addr)
 	if err != nil {
-		return nil, err
+		return Login{}, err
 	}
 
-	return func(ctx context.Context) (string, string, error) {
+	get := func(ctx context.Context) (string, string, error) {
 		token, err := cred.token(ctx)
-		if err != nil {
-			return "", "", err
-		}
-		return addr.provider.info().gitUser, token, nil
-	}, nil
+		return addr.provider.info().gitUser, token, err
+	}
+	return Login{Get: get, Drop: cred.drop}, nil
 }

@@ -121,6 +121,12 @@ func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 		Fork:    true,
 		Author:  giteaLogin(pr.Poster),
 		URL:     pr.HTMLURL,
+		Closed:  pr.State == gitea.StateClosed,
+		Merged:  pr.HasMerged,
+	}
+	if pr.HasMerged && pr.Merged != nil {
+		out.MergedBy = giteaLogin(pr.MergedBy)
+		out.MergedAt = *pr.Merged
 	}
 	if pr.Updated != nil {
 		out.Updated = *pr.Updated
@@ -131,6 +137,14 @@ func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 		out.Fork = pr.Head.RepoID != pr.Base.RepoID
 	}
 	return out
+}
+
+func (h *giteaHost) getPullRequest(ctx context.Context, number int) (PullRequest, error) {
+	pr, _, err := h.newClient(ctx).GetPullRequest(h.owner, h.name, int64(number))
+	if err != nil || pr == nil {
+		return PullRequest{}, err
+	}
+	return convertGiteaPullRequest(pr), nil
 }
 
 func giteaLogin(u *gitea.User) string {
@@ -186,10 +200,6 @@ func (h *giteaHost) findMergedPullRequest(ctx context.Context, branch, commit st
 	}
 
 	out := convertGiteaPullRequest(pr)
-	out.MergedBy = giteaLogin(pr.MergedBy)
-	if pr.Merged != nil {
-		out.MergedAt = *pr.Merged
-	}
 
 	// Gitea reports the present tip of the source branch as the head, even after the merge. The pull request's own ref stays.
 	refs, _, err := h.newClient(ctx).GetRepoRefs(h.owner, h.name, out.HeadRef)
@@ -264,7 +274,38 @@ func (h *giteaHost) userRole(ctx context.Context, user string) (Role, error) {
 	if result == nil {
 		return None, nil
 	}
-	return giteaRoles[result.Permission], nil
+	if role := giteaRoles[result.Permission]; role != Read {
+		return role, nil
+	}
+	return h.readTeamRole(ctx, user)
+}
+
+// readTeamRole returns Write if one of the user's teams may write the repository's code, and otherwise Read. Since version 1.24, Gitea
+// reports a member of an ordinary team as a reader, because such a team has a permission for each unit and none for the whole.
+func (h *giteaHost) readTeamRole(ctx context.Context, user string) (Role, error) {
+	teams, _, err := h.newClient(ctx).GetRepoTeams(h.owner, h.name)
+	if errors.Is(err, ErrRejected) {
+		return Read, nil // a user owns the repository
+	}
+	if err != nil {
+		return None, err
+	}
+
+	for _, team := range withoutNils(teams) {
+		if giteaRoles[gitea.AccessMode(team.UnitsMap["repo.code"])] < Write {
+			continue
+		}
+
+		// The token can read only the teams that its user is in, unless that owns the organization.
+		_, _, err := h.newClient(ctx).GetTeamMember(team.ID, user)
+		if err == nil {
+			return Write, nil
+		}
+		if !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrRefused) {
+			return None, err
+		}
+	}
+	return Read, nil
 }
 
 var giteaRoles = map[gitea.AccessMode]Role{
@@ -300,9 +341,9 @@ func convertGiteaReview(review *gitea.PullReview) Review {
 // maxTeams bounds the teams of an organization that are checked.
 const maxTeams = 1000
 
-// findTeam resolves org/team to its ID, which the membership API requires. The token's user must own the organization or be in
+// listTeamMembers resolves org/team to its ID, which the membership API requires. The token's user must own the organization or be in
 // the team.
-func (h *giteaHost) findTeam(ctx context.Context, team string) (memberLookup, error) {
+func (h *giteaHost) listTeamMembers(ctx context.Context, team string, page int) ([]string, int, error) {
 	org, name, _ := strings.Cut(team, "/")
 	all, err := readAllPages(maxTeams, func(page int) ([]*gitea.Team, int, error) {
 		items, resp, err := h.newClient(ctx).ListOrgTeams(org, gitea.ListTeamsOptions{ListOptions: giteaOptions(page)})
@@ -312,24 +353,17 @@ func (h *giteaHost) findTeam(ctx context.Context, team string) (memberLookup, er
 		return withoutNils(items), nextGiteaPage(resp, page, len(items)), nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 
 	i := slices.IndexFunc(all, func(t *gitea.Team) bool { return strings.EqualFold(t.Name, name) })
 	if i < 0 {
-		return nil, &Error{Class: ErrNotFound}
+		return nil, 0, &Error{Class: ErrNotFound}
 	}
 
-	// The list also has teams that the token may not read.
-	id := all[i].ID
-	if _, _, err := h.newClient(ctx).GetTeam(id); err != nil {
-		return nil, err
+	members, resp, err := h.newClient(ctx).ListTeamMembers(all[i].ID, gitea.ListTeamMembersOptions{ListOptions: giteaOptions(page)})
+	if err != nil {
+		return nil, 0, err
 	}
-
-	return func(user string) (bool, error) {
-		if _, _, err := h.newClient(ctx).GetTeamMember(id, user); err != nil {
-			return false, err
-		}
-		return true, nil
-	}, nil
+	return convertAll(members, giteaLogin), nextGiteaPage(resp, page, len(members)), nil
 }

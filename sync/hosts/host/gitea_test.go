@@ -113,11 +113,18 @@ func newGiteaFixture(t *testing.T) *giteaFixture {
 	robot := g.users["robot"]
 	robot.Do(t, http.MethodPost, "/orgs", map[string]any{"username": "acme", "visibility": "private"}, nil)
 	robot.Do(t, http.MethodPost, "/orgs/acme/repos", map[string]any{"name": "clusters", "private": true, "auto_init": true}, nil)
-	for name, permission := range map[string]string{"ada": "admin", "bob": "write", "cleo": "read"} {
+	for name, permission := range map[string]string{"ada": "admin", "cleo": "read"} {
 		robot.Do(t, http.MethodPut, "/repos/acme/clusters/collaborators/"+name, map[string]any{"permission": permission}, nil)
 	}
+
+	// Bob has his write access only through a team, as the web UI creates it.
 	var team struct{ ID int }
-	robot.Do(t, http.MethodPost, "/orgs/acme/teams", map[string]any{"name": "sre", "permission": "read", "units": []string{"repo.code"}}, &team)
+	robot.Do(t, http.MethodPost, "/orgs/acme/teams", map[string]any{
+		"name":                      "sre",
+		"permission":                "write",
+		"includes_all_repositories": true,
+		"units_map":                 map[string]string{"repo.code": "write", "repo.pulls": "write", "repo.issues": "write"},
+	}, &team)
 	robot.Do(t, http.MethodPut, fmt.Sprintf("/teams/%d/members/bob", team.ID), nil, nil)
 	g.git(t, "", "clone", "--quiet", robot.GitURL(giteaRepository), g.clone)
 	return g

@@ -168,6 +168,11 @@ func convertGitHubPullRequest(pr *github.PullRequest) PullRequest {
 		URL:     pr.GetHTMLURL(),
 		Fork:    pr.GetHead().GetRepo().GetID() != pr.GetBase().GetRepo().GetID(),
 		Updated: pr.GetUpdatedAt().Time,
+
+		Closed:   pr.GetState() == "closed",
+		Merged:   pr.MergedAt != nil,
+		MergedBy: pr.GetMergedBy().GetLogin(),
+		MergedAt: pr.GetMergedAt().Time,
 	}
 }
 
@@ -245,15 +250,15 @@ func (h *gitHub) findMergedPullRequest(ctx context.Context, branch, commit strin
 	}
 
 	// The list does not include merged_by, so get the pull request itself.
-	merged, _, err := h.client.PullRequests.Get(ctx, h.owner, h.name, all[i].GetNumber())
+	return h.getPullRequest(ctx, all[i].GetNumber())
+}
+
+func (h *gitHub) getPullRequest(ctx context.Context, number int) (PullRequest, error) {
+	pr, _, err := h.client.PullRequests.Get(ctx, h.owner, h.name, number)
 	if err != nil {
 		return PullRequest{}, err
 	}
-
-	pr := convertGitHubPullRequest(merged)
-	pr.MergedBy = merged.GetMergedBy().GetLogin()
-	pr.MergedAt = merged.GetMergedAt().Time
-	return pr, nil
+	return convertGitHubPullRequest(pr), nil
 }
 
 func (h *gitHub) currentUser(ctx context.Context) (string, error) {
@@ -348,22 +353,36 @@ func convertGitHubReview(review *github.PullRequestReview) Review {
 	}
 }
 
-// findTeam looks up org/team. Its members include those of its child teams. See
-// https://docs.github.com/en/rest/teams/members#get-team-membership-for-a-user
-func (h *gitHub) findTeam(ctx context.Context, team string) (memberLookup, error) {
+// listTeamMembers leaves out the members of child teams, whose maintainers can add anyone. Servers that do not mark them as inherited
+// yet count them. See https://docs.github.com/en/rest/teams/members#list-team-members
+func (h *gitHub) listTeamMembers(ctx context.Context, team string, page int) ([]string, int, error) {
 	org, slug, ok := strings.Cut(team, "/")
 	if !ok || strings.Contains(slug, "/") {
-		return nil, &Error{Class: ErrNotFound}
-	}
-	if _, _, err := h.client.Teams.GetTeamBySlug(ctx, org, slug); err != nil {
-		return nil, err
+		return nil, 0, &Error{Class: ErrNotFound}
 	}
 
-	return func(user string) (bool, error) {
-		member, _, err := h.client.Teams.GetTeamMembershipBySlug(ctx, org, slug, user)
-		if err != nil {
-			return false, err
+	// The client library does not know that field.
+	type member struct {
+		Login     string `json:"login"`
+		Inherited bool   `json:"inherited"`
+	}
+	path := fmt.Sprintf("orgs/%s/teams/%s/members?page=%d&per_page=%d", org, slug, page, gitHubPageSize)
+	request, err := h.client.NewRequest(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	var members []*member
+	resp, err := h.client.Do(request, &members)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	logins := convertAll(members, func(m *member) string {
+		if m.Inherited {
+			return ""
 		}
-		return member.GetState() == "active", nil
-	}, nil
+		return m.Login
+	})
+	return logins, nextGitHubPage(resp, page, len(members)), nil
 }

@@ -65,6 +65,13 @@ func (i *installation) token(ctx context.Context) (string, error) {
 	return token, err
 }
 
+// drop makes the next request ask for a new token. GitHub can revoke one before its hour is over.
+func (i *installation) drop() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.key = ""
+}
+
 // reloadKey reads the key file, and creates a new signer and token source if the key has changed.
 func (i *installation) reloadKey() error {
 	key, err := readSecretFile(i.app.KeyFile)

@@ -58,7 +58,6 @@ func newFakeGitHub(t *testing.T) *fakeGitHub {
 		"PATCH /repos/acme/clusters/issues/comments/{id}":          g.editComment,
 		"DELETE /repos/acme/clusters/issues/comments/{id}":         g.deleteComment,
 		"GET /repos/acme/clusters/collaborators/{user}/permission": g.getPermission,
-		"GET /orgs/{org}/teams/{slug}/memberships/{user}":          g.getMembership,
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		mux.HandleFunc(method+" /api/v3"+path, func(w http.ResponseWriter, r *http.Request) {
@@ -76,9 +75,9 @@ func newFakeGitHub(t *testing.T) *fakeGitHub {
 	mux.HandleFunc("GET /api/v3/app", g.getApp)
 	g.api = newOpenAPIValidator(t, "testdata/github-openapi.json", "/api/v3", mux)
 
-	// The reduced description lacks this operation. Only the status of its response is used.
+	// The reduced description lacks this operation.
 	root := http.NewServeMux()
-	root.HandleFunc("GET /api/v3/orgs/{org}/teams/{slug}", g.getTeam)
+	root.HandleFunc("GET /api/v3/orgs/{org}/teams/{slug}/members", g.listTeamMembers)
 	root.Handle("/", g.api)
 
 	g.proxy = newFaultProxy(t, host.GitHub, root)
@@ -277,16 +276,6 @@ func (g *fakeGitHub) getPermission(w http.ResponseWriter, r *http.Request, _ str
 	}))
 }
 
-func (g *fakeGitHub) getMembership(w http.ResponseWriter, r *http.Request, _ string) {
-	team := r.PathValue("org") + "/" + r.PathValue("slug")
-	states := map[string]string{"bob": "active", "cleo": "pending"} // cleo has not accepted her invitation yet
-	if team != sre || states[r.PathValue("user")] == "" {
-		notFound(w)
-		return
-	}
-	reply(w, http.StatusOK, g.api.exampleWith("team-membership-response-if-user-is-a-team-maintainer", map[string]any{"role": "member", "state": states[r.PathValue("user")]}))
-}
-
 // installationToken issues a token if the request has a valid JWT of the app.
 func (g *fakeGitHub) installationToken(w http.ResponseWriter, r *http.Request) {
 	var in struct{ Repositories []string }
@@ -426,10 +415,10 @@ func TestAWorkflowsTokenUpdatesItsOwnComment(t *testing.T) {
 	}
 }
 
-func (g *fakeGitHub) getTeam(w http.ResponseWriter, r *http.Request) {
+func (g *fakeGitHub) listTeamMembers(w http.ResponseWriter, r *http.Request) {
 	if r.PathValue("org")+"/"+r.PathValue("slug") != sre {
 		notFound(w)
 		return
 	}
-	reply(w, http.StatusOK, map[string]any{"slug": r.PathValue("slug")})
+	reply(w, http.StatusOK, []map[string]any{{"login": "bob", "inherited": false}, {"login": "cleo", "inherited": true}})
 }

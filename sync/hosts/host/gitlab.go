@@ -142,6 +142,8 @@ func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 		Base:    mr.TargetBranch,
 		Fork:    mr.SourceProjectID != mr.TargetProjectID,
 		URL:     mr.WebURL,
+		Closed:  mr.State == "closed" || mr.State == "merged", // one that is being merged is "locked"
+		Merged:  mr.State == "merged",
 	}
 	if mr.Author != nil {
 		pr.Author = mr.Author.Username
@@ -149,7 +151,21 @@ func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	if mr.UpdatedAt != nil {
 		pr.Updated = *mr.UpdatedAt
 	}
+	if pr.Merged && mr.MergedAt != nil {
+		pr.MergedAt = *mr.MergedAt
+	}
+	if pr.Merged && mr.MergeUser != nil {
+		pr.MergedBy = mr.MergeUser.Username
+	}
 	return pr
+}
+
+func (h *gitLab) getPullRequest(ctx context.Context, number int) (PullRequest, error) {
+	mr, _, err := h.client.MergeRequests.GetMergeRequest(h.path, int64(number), nil, gitlab.WithContext(ctx))
+	if err != nil || mr == nil {
+		return PullRequest{}, err
+	}
+	return convertGitLabMergeRequest(&mr.BasicMergeRequest), nil
 }
 
 func (h *gitLab) branchTip(ctx context.Context, branch string) (string, error) {
@@ -177,18 +193,9 @@ func (h *gitLab) findMergedPullRequest(ctx context.Context, branch, commit strin
 	}
 
 	for _, mr := range withoutNils(all) {
-		if mr.State != "merged" || mr.TargetBranch != branch {
-			continue
+		if mr.State == "merged" && mr.TargetBranch == branch {
+			return convertGitLabMergeRequest(mr), nil
 		}
-
-		pr := convertGitLabMergeRequest(mr)
-		if mr.MergedAt != nil {
-			pr.MergedAt = *mr.MergedAt
-		}
-		if mr.MergeUser != nil {
-			pr.MergedBy = mr.MergeUser.Username
-		}
-		return pr, nil
 	}
 	return PullRequest{}, nil
 }
@@ -291,29 +298,22 @@ func (h *gitLab) findUserID(ctx context.Context, user string) (int64, error) {
 	return found[0].ID, nil
 }
 
-// findTeam looks up the group at a path. Its members include those of its parent groups. See
-// https://docs.gitlab.com/api/group_members/#get-a-member-of-a-group-or-project-including-inherited-and-invited-members
-func (h *gitLab) findTeam(ctx context.Context, team string) (memberLookup, error) {
-	opts := &gitlab.ListGroupMembersOptions{ListOptions: gitlab.ListOptions{PerPage: 1}}
-	if _, _, err := h.client.Groups.ListAllGroupMembers(team, opts, gitlab.WithContext(ctx)); err != nil {
-		return nil, err
+// listTeamMembers reads the group's own members. /members/all would add those of its parent groups, often the whole company. See
+// https://docs.gitlab.com/api/group_members/#list-all-members-of-a-group
+func (h *gitLab) listTeamMembers(ctx context.Context, team string, page int) ([]string, int, error) {
+	opts := &gitlab.ListGroupMembersOptions{ListOptions: gitLabOptions(page)}
+	members, resp, err := h.client.Groups.ListGroupMembers(team, opts, gitlab.WithContext(ctx))
+	if err != nil {
+		return nil, 0, err
 	}
 
-	return func(user string) (bool, error) {
-		id, err := h.findUserID(ctx, user)
-		if err != nil {
-			return false, err
+	logins := convertAll(members, func(member *gitlab.GroupMember) string {
+		if member.State != "active" {
+			return ""
 		}
-		if id == 0 {
-			return false, nil
-		}
-
-		member, _, err := h.client.GroupMembers.GetInheritedGroupMember(team, id, gitlab.WithContext(ctx))
-		if err != nil {
-			return false, err
-		}
-		return member != nil && member.State == "active", nil
-	}, nil
+		return member.Username
+	})
+	return logins, nextGitLabPage(resp, page, len(members)), nil
 }
 
 // listReviews returns all approvals as one page. GitLab attaches approvals to a merge request rather than to a commit, so

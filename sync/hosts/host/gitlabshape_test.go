@@ -83,8 +83,8 @@ func newFakeGitLab(t *testing.T) *fakeGitLab {
 		"PUT " + mr + "/notes/{note}":                                g.editNote,
 		"DELETE " + mr + "/notes/{note}":                             g.deleteNote,
 		"GET /projects/{id}/members/all/{user}":                      g.getProjectMember,
-		"GET /groups/{group}/members/all/{user}":                     g.getGroupMember,
-		"GET /groups/{group}/members/all":                            g.listGroupMembers,
+		"GET " + mr:                                                  g.getMergeRequest,
+		"GET /groups/{group}/members":                                g.listGroupMembers,
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		mux.HandleFunc(method+" /api/v4"+path, func(w http.ResponseWriter, r *http.Request) {
@@ -334,14 +334,8 @@ func (g *fakeGitLab) getProjectMember(w http.ResponseWriter, r *http.Request) {
 	reply(w, http.StatusNotFound, map[string]string{"message": "404 Not found"})
 }
 
-func (g *fakeGitLab) getGroupMember(w http.ResponseWriter, r *http.Request) {
-	if r.PathValue("group") != sre || r.PathValue("user") != strconv.Itoa(g.userID("bob")) {
-		reply(w, http.StatusNotFound, map[string]string{"message": "404 Not found"})
-		return
-	}
-	member := g.renderUser("bob")
-	member["access_level"] = 30
-	reply(w, http.StatusOK, member)
+func (g *fakeGitLab) getMergeRequest(w http.ResponseWriter, r *http.Request) {
+	reply(w, http.StatusOK, g.renderMergeRequest(g.findPull(r.PathValue("iid"))))
 }
 
 func (g *fakeGitLab) listGroupMembers(w http.ResponseWriter, r *http.Request) {

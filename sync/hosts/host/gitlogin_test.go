@@ -1,6 +1,7 @@
 package host_test
 
 import (
+	"errors"
 	"net/http"
 	"net/http/cgi"
 	"os/exec"
@@ -55,6 +56,15 @@ func (g *fakeGitHub) issuedTokens() int {
 	return len(g.tokenExpiry)
 }
 
+func (g *fakeGitHub) revokeTokens() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for token := range g.tokenExpiry {
+		g.tokenExpiry[token] = time.Time{}
+		delete(g.logins, token)
+	}
+}
+
 func TestGitHubAppRenewsTokensForFetchAndPush(t *testing.T) {
 	g := newFakeGitHub(t)
 	tip := g.serveGit(t)
@@ -65,7 +75,7 @@ func TestGitHubAppRenewsTokensForFetchAndPush(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	repo, err := gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir(), Auth: gitrepo.Auth{GetCredentials: login}})
+	repo, err := gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir(), Auth: gitrepo.Auth{GetCredentials: login.Get, DropCredentials: login.Drop}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,6 +93,27 @@ func TestGitHubAppRenewsTokensForFetchAndPush(t *testing.T) {
 	fetchAndPush("with the same one")
 	if n := g.issuedTokens(); n != 1 {
 		t.Errorf("%d tokens were requested, want 1 because a token is valid for an hour", n)
+	}
+
+	api, err := host.Open(host.Config{Repository: url, Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	poll := func() error {
+		_, apiErr := api.PullRequests(t.Context(), "main")
+		_, gitErr := repo.Head(t.Context())
+		return errors.Join(apiErr, gitErr)
+	}
+	if err := poll(); err != nil {
+		t.Fatal(err)
+	}
+
+	g.revokeTokens()
+	if err := poll(); !errors.Is(err, host.ErrRefused) || !errors.Is(err, gitrepo.ErrAuth) {
+		t.Errorf("the poll with revoked tokens returned %v, want two refusals", err)
+	}
+	if err := poll(); err != nil {
+		t.Errorf("the next poll has asked for no new token: %v", err)
 	}
 
 	g.rotateKey(t, file) // while the client is in use

@@ -51,9 +51,12 @@ type Host interface {
 	// Reviews returns each reviewer's latest review, sorted by reviewer.
 	Reviews(ctx context.Context, number int) ([]Review, error)
 
-	// TeamMembers returns those of the users who are in a team: org/team on GitHub and Gitea, or a group's path on GitLab. The
-	// error is ErrNotFound or ErrRefused if the team is unknown or hidden, even without users.
-	TeamMembers(ctx context.Context, team string, users []string) ([]string, error)
+	// TeamMembers returns the direct members of a team: org/team on GitHub and Gitea, or a group's path on GitLab. The error is
+	// ErrNotFound or ErrRefused if the team is unknown or hidden.
+	TeamMembers(ctx context.Context, team string) ([]string, error)
+
+	// PullRequest returns one pull request, which may be closed or merged. It has no BaseCommit.
+	PullRequest(ctx context.Context, number int) (PullRequest, error)
 
 	// Merged returns the pull request that merged a commit into a branch, or ErrNotFound if none did.
 	Merged(ctx context.Context, branch, commit string) (PullRequest, error)
@@ -69,7 +72,7 @@ func HasPullRequests(h Host) bool {
 	return !isPlain
 }
 
-// PullRequest is an open pull request; GitLab calls it a merge request.
+// PullRequest is a pull request; GitLab calls it a merge request.
 type PullRequest struct {
 	Number int
 	Head   string // commit to be merged, 40 hex digits
@@ -79,9 +82,10 @@ type PullRequest struct {
 	// BaseCommit is the tip of Base when the list was made.
 	BaseCommit string
 
-	// MergedBy and MergedAt are set only by [Host.Merged].
-	MergedBy string
-	MergedAt time.Time
+	// Closed is set if it was closed or merged. A host may not say who has merged it, or when.
+	Closed, Merged bool
+	MergedBy       string
+	MergedAt       time.Time
 
 	Author string
 	Fork   bool   // the head comes from another repository

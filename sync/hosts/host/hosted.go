@@ -19,6 +19,7 @@ import (
 type forge interface {
 	postStatus(ctx context.Context, s commitstatus.Status) error
 	listPullRequests(ctx context.Context, page int) (all []PullRequest, next int, err error)
+	getPullRequest(ctx context.Context, number int) (PullRequest, error)
 	// branchTip returns the commit that a branch points to.
 	branchTip(ctx context.Context, branch string) (string, error)
 	requiresStatus(ctx context.Context, branch, status string) (bool, error)
@@ -34,12 +35,9 @@ type forge interface {
 
 	listReviews(ctx context.Context, number, page int) (all []Review, next int, err error)
 	userRole(ctx context.Context, user string) (Role, error)
-	// findTeam returns the function that looks up the members of a team, or ErrNotFound.
-	findTeam(ctx context.Context, team string) (memberLookup, error)
+	// listTeamMembers returns the logins of a team's direct members, or ErrNotFound.
+	listTeamMembers(ctx context.Context, team string, page int) (all []string, next int, err error)
 }
-
-// A memberLookup reports whether a user is in a team. It may fail with ErrNotFound for one who is not.
-type memberLookup func(user string) (bool, error)
 
 // hostedRepo implements [Host] on top of a [forge]. It adds pagination, validation and error wrapping.
 type hostedRepo struct {
@@ -94,6 +92,11 @@ func (h hostedRepo) PullRequests(ctx context.Context, branch string) ([]PullRequ
 		return nil, h.wrapError(ctx, operation, err)
 	}
 	return all, nil
+}
+
+func (h hostedRepo) PullRequest(ctx context.Context, number int) (PullRequest, error) {
+	pr, err := h.getPullRequest(ctx, number)
+	return pr, h.wrapError(ctx, "read "+h.describePullRequest(number), err)
 }
 
 func (h hostedRepo) RequiresStatus(ctx context.Context, branch, status string) (bool, error) {
@@ -168,36 +171,17 @@ func (h hostedRepo) Role(ctx context.Context, user string) (Role, error) {
 	return role, nil
 }
 
-func (h hostedRepo) TeamMembers(ctx context.Context, team string, users []string) ([]string, error) {
+// maxTeamMembers bounds how many members of a team are read.
+const maxTeamMembers = 5000
+
+func (h hostedRepo) TeamMembers(ctx context.Context, team string) ([]string, error) {
 	operation := "read who is in the team " + printable.Shorten(team, maxDetail)
 	if !isValidTeamPath(team) {
 		return nil, h.wrapError(ctx, operation, &Error{Class: ErrNotFound})
 	}
 
-	// The hosts give the same answer for a user who is not a member and for a hidden team, so the team is read first.
-	lookUp, err := h.findTeam(ctx, team)
-	if err != nil {
-		return nil, h.wrapError(ctx, operation, err)
-	}
-
-	var members []string
-	for _, user := range users {
-		if !userName.MatchString(user) {
-			continue
-		}
-
-		isMember, err := lookUp(user)
-		if isNotFound(ctx, err) {
-			continue
-		}
-		if err != nil {
-			return nil, h.wrapError(ctx, operation, err)
-		}
-		if isMember {
-			members = append(members, user)
-		}
-	}
-	return members, nil
+	members, err := readAllPages(maxTeamMembers, func(page int) ([]string, int, error) { return h.listTeamMembers(ctx, team, page) })
+	return slices.DeleteFunc(members, func(login string) bool { return login == "" }), h.wrapError(ctx, operation, err)
 }
 
 // isValidTeamPath reports whether team consists of valid names, at most 20 as in GitLab's nested groups. Some client

@@ -30,8 +30,12 @@ func (plainGit) Role(context.Context, string) (Role, error) { return None, nil }
 
 func (plainGit) Reviews(context.Context, int) ([]Review, error) { return nil, errNoPullRequests }
 
-func (plainGit) TeamMembers(context.Context, string, []string) ([]string, error) {
+func (plainGit) TeamMembers(context.Context, string) ([]string, error) {
 	return nil, ErrNotFound
+}
+
+func (plainGit) PullRequest(context.Context, int) (PullRequest, error) {
+	return PullRequest{}, errNoPullRequests
 }
 
 func (plainGit) Merged(context.Context, string, string) (PullRequest, error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"net/http"
+	"regexp"
 	"strconv"
 	"time"
 )
@@ -22,6 +23,13 @@ const (
 	unixTimeBits = 33 // until the year 2242
 )
 
+// commentPath matches the paths at which comments are created, edited and deleted.
+var commentPath = regexp.MustCompile(`/(comments|notes)(/\d+)?$`)
+
+func writesComment(req *http.Request) bool {
+	return req.Method != http.MethodGet && commentPath.MatchString(req.URL.Path)
+}
+
 // parseRateLimit reports whether a response is a rate limit and, if so, returns when requests may resume.
 //
 // GitHub answers 403 or 429, with Retry-After for its secondary limits or with X-RateLimit-Remaining: 0 and
@@ -33,7 +41,7 @@ func parseRateLimit(resp *http.Response, body []byte, now time.Time) (time.Time,
 	header := resp.Header
 	delay, hasDelay := parseRetryAfter(header, now)
 	mentionsLimit := bytes.Contains(bytes.ToLower(body), []byte("rate limit"))
-	quotaSpent := header.Get("X-RateLimit-Remaining") == "0" || header.Get("RateLimit-Remaining") == "0"
+	quotaSpent := isQuotaSpent(header)
 
 	isLimited := false
 	switch resp.StatusCode {
@@ -57,6 +65,10 @@ func parseRateLimit(resp *http.Response, body []byte, now time.Time) (time.Time,
 	}
 	delay = min(max(delay, time.Second), maxBackoff)
 	return now.Add(delay), true
+}
+
+func isQuotaSpent(header http.Header) bool {
+	return header.Get("X-RateLimit-Remaining") == "0" || header.Get("RateLimit-Remaining") == "0"
 }
 
 // parseRetryAfter returns the delay in the Retry-After header, which is either seconds or a date.

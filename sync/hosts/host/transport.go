@@ -39,8 +39,9 @@ type apiTransport struct {
 	cred   credential
 	next   http.RoundTripper
 
-	mu               sync.Mutex
-	rateLimitedUntil time.Time // no request is sent before this time
+	mu sync.Mutex
+	// No request is sent before limitedUntil, and no comment is written before commentsLimitedUntil.
+	limitedUntil, commentsLimitedUntil time.Time
 }
 
 // newHTTPClient returns an HTTP client for the host's API. If cred is nil, it adds no Authorization header.
@@ -109,7 +110,7 @@ func (t *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return nil, t.handleErrorResponse(req, resp)
 }
 
-// checkRequest rejects a request to another origin, and any request while the host's rate limit is in effect.
+// checkRequest rejects a request to another origin, and one that a rate limit holds back.
 func (t *apiTransport) checkRequest(req *http.Request) error {
 	if req.URL.Scheme != t.origin.Scheme || req.URL.Host != t.origin.Host {
 		return &Error{
@@ -120,8 +121,11 @@ func (t *apiTransport) checkRequest(req *http.Request) error {
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Now().Before(t.rateLimitedUntil) {
-		return &Error{Class: ErrRateLimited, Until: t.rateLimitedUntil}
+	if time.Now().Before(t.limitedUntil) {
+		return &Error{Class: ErrRateLimited, Until: t.limitedUntil}
+	}
+	if time.Now().Before(t.commentsLimitedUntil) && writesComment(req) {
+		return &Error{Class: ErrRateLimited, Until: t.commentsLimitedUntil}
 	}
 	return nil
 }
@@ -133,20 +137,34 @@ func (t *apiTransport) handleErrorResponse(req *http.Request, resp *http.Respons
 	apiErr := &Error{Status: resp.StatusCode, Detail: parseErrorDetail(body, req.Header.Get("Authorization"))}
 
 	if until, limited := parseRateLimit(resp, body, time.Now()); limited {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.rateLimitedUntil = until
+		t.recordLimit(req, resp, until)
 		apiErr.Class = ErrRateLimited
 		apiErr.Until = until
 		return apiErr
 	}
 	apiErr.Class = classifyStatus(resp.StatusCode)
+	if resp.StatusCode == http.StatusUnauthorized && t.cred != nil {
+		t.cred.drop()
+	}
 
 	// GitLab redirects the reads of a moved project, but refuses writes without naming the new path (find_project! in its API).
 	if resp.StatusCode == http.StatusMethodNotAllowed && strings.Contains(apiErr.Detail, "moved projects") {
 		apiErr.Class = ErrMoved
 	}
 	return apiErr
+}
+
+// recordLimit holds back later requests. GitHub and GitLab each have a limit on new comments alone, which must not keep a pull request
+// from getting the statuses that its merge needs.
+func (t *apiTransport) recordLimit(req *http.Request, resp *http.Response, until time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if writesComment(req) && !isQuotaSpent(resp.Header) {
+		t.commentsLimitedUntil = until
+	} else {
+		t.limitedUntil = until
+	}
 }
 
 func classifyStatus(status int) error {

@@ -129,6 +129,32 @@ func TestRateLimitedClientSendsNoRequestsUntilTheLimitEnds(t *testing.T) {
 	})
 }
 
+func TestALimitOnCommentsStopsOnlyComments(t *testing.T) {
+	for name, c := range map[string]struct {
+		header      http.Header
+		wantLimited bool
+	}{
+		"a secondary limit lets statuses pass": {header: http.Header{"Retry-After": {"60"}}},
+		"a spent quota stops everything":       {header: http.Header{"X-Ratelimit-Remaining": {"0"}}, wantLimited: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) { return newResponse(403, c.header, ""), nil }}
+			client := newTestClient(host)
+			_ = send(t, client, http.MethodPost, "https://git.example.com/issues/7/comments")
+			host.respond = func(*http.Request) (*http.Response, error) { return newResponse(200, nil, ""), nil }
+
+			if err := send(t, client, http.MethodPatch, "https://git.example.com/issues/comments/1"); !errors.Is(err, ErrRateLimited) {
+				t.Errorf("the edit of a comment returned %v, want ErrRateLimited", err)
+			}
+			for method, path := range map[string]string{http.MethodPost: "/statuses/abc", http.MethodGet: "/issues/7/comments"} {
+				if err := send(t, client, method, "https://git.example.com"+path); errors.Is(err, ErrRateLimited) != c.wantLimited {
+					t.Errorf("%s %s returned %v", method, path, err)
+				}
+			}
+		})
+	}
+}
+
 func TestTokenIsNotSentToAnotherOrigin(t *testing.T) {
 	for _, to := range []string{"https://evil.example/steal", "http://git.example.com/clear", "https://git.example.com:8443/other",
 		"//evil.example/steal", "https://git.example.com@evil.example/steal", "https://git.example.com.evil.example/steal"} {
@@ -298,3 +324,5 @@ func TestTokenIsReloadedWhenItsFileChanges(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+func (staticToken) drop() {}

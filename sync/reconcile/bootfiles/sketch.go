@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
@@ -47,6 +48,12 @@ func isKopsUnavailable(err error) bool {
 	return errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported)
 }
 
+// IsUnrenderable reports whether an error says that kops rejects the manifests, or that the version they need cannot be used.
+func IsUnrenderable(err error) bool {
+	_, isRefused := errors.AsType[RefusalError](err)
+	return isRefused || isKopsUnavailable(err)
+}
+
 // readKopsVersion returns the state store's kops version file. It is empty for a new cluster, and if the store cannot be read.
 // That error is dropped, because no file that instances boot from depends on this result: [TopologyBuilder.Complete] reads the
 // version itself, and fails if it cannot.
@@ -72,6 +79,27 @@ func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) 
 	return renderSketch(ctx, r, c, c.Policy.KopsVersion, c.SketchRequest(account))
 }
 
+// Preview returns the cluster as it would be once it is applied, with its boot files and [desired.Cluster.RenderedManifests]. It has
+// placeholders for all that AWS decides, so it can only be compared with another preview. From the state store it takes the kops
+// version, which manifests need not name.
+func (f TopologyBuilder) Preview(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+	version, err := c.ChooseKopsVersion(f.readKopsVersion(ctx, c))
+	if err != nil {
+		return desired.Cluster{}, err
+	}
+
+	request := c.PreviewRequest(PlaceholderAccount)
+	request.Environment = f.Environment
+	if c, err = renderSketch(ctx, f.Renderer, c, version, request); err != nil {
+		return desired.Cluster{}, err
+	}
+
+	if c.Topology, err = withEtcdSetupHashes(c.Topology, actual.State{}); err != nil {
+		return desired.Cluster{}, fmt.Errorf("add the etcd setup to the launch templates: %w", err)
+	}
+	return c, nil
+}
+
 func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version string, request rendering.Request) (desired.Cluster, error) {
 	result, err := r.Render(ctx, version, request)
 	if err != nil {
@@ -85,7 +113,15 @@ func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version st
 	if err != nil { // the sketch depends only on the manifests, so they are the cause
 		return desired.Cluster{}, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
 	}
-	return sketched, nil
+	if !request.WithFiles {
+		return sketched, nil
+	}
+
+	sketched.RenderedManifests = manifestsAmong(result.Files, nil)
+	if paths := karpenterFiles(result); len(paths) > 0 {
+		sketched.Topology, err = replaceResources(sketched.Topology, paths, bundleFiles(sketched.Topology, paths))
+	}
+	return sketched, err
 }
 
 // sketchRefusal converts the problems that kops reported into an error with positions in the manifests. It hides the placeholder

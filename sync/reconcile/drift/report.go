@@ -161,23 +161,3 @@ func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now t
 		r.Blocked = append(r.Blocked, diff.Change{Ref: resource.Ref, Effect: diff.Delete})
 	}
 }
-
-// ListPaths returns, by resource, the paths of the plan's [diff.Difference] values that correct drift.
-func (r Report) ListPaths(plan diff.Plan) map[topology.Ref][]string {
-	parts := Parts{}
-	for _, f := range r.Findings {
-		parts.add(f.Ref, f.part)
-	}
-
-	paths := map[topology.Ref][]string{}
-	for ref, drifted := range parts {
-		correction := plan.Change(ref)
-		if !slices.Contains(drifted, wholeResource) {
-			correction = correction.WithOnlyParts(drifted)
-		}
-		for _, d := range correction.Differences() {
-			paths[ref] = append(paths[ref], d.Path)
-		}
-	}
-	return paths
-}

@@ -23,6 +23,8 @@ type Kops interface {
 	Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error)
 	// Complete renders the full topology for the observed AWS state, and adds the state store's files to that state.
 	Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error)
+	// Preview renders the full topology from the manifests alone, to compare two commits.
+	Preview(ctx context.Context, c desired.Cluster) (desired.Cluster, error)
 }
 
 // renderSketch renders the cluster's topology from its manifests alone.

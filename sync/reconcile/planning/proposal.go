@@ -5,112 +5,165 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
 )
 
-// A Proposal is the plan of a pull request, divided by cause. The parts are for display, and must not be applied.
+// A Merge is what a pull request does to the manifests of one cluster.
+type Merge struct {
+	Result desired.Cluster
+	// Base is the cluster on the base branch. It is nil if the cluster is new, or if its manifests there are invalid.
+	Base *desired.Cluster
+	// Peers are the clusters of the base branch in the environment of a new cluster.
+	Peers []desired.Cluster
+}
+
+// A Proposal has the two plans of a pull request. Neither may be applied.
 type Proposal struct {
-	// Whole is what happens after the merge.
-	Whole Planned
-	// Own is what the pull request causes. Pending is what happens without it too: drift corrections and earlier commits.
-	Own, Pending Planned
-	// Canceled is what differs from the base branch now, and no longer does after the merge.
-	Canceled diff.Plan
-	// Undivided is why the causes are unknown, or nil. Own is then the whole plan.
-	Undivided error
-	// Release says how the merge may let Pending go ahead, such as "ends the pause". It is empty if Pending does not wait for it.
+	// Difference is the result of [diff.BetweenCommits]. It always needs its approvals.
+	Difference diff.Plan
+	// Live is the plan against AWS, which says what happens after the merge. It includes drift corrections and earlier commits.
+	Live Planned
+	// HasPending is set if Live may include changes that the base branch has too.
+	HasPending bool
+	// Release says why Live needs its approvals too, such as "ends the pause". It is empty if nothing waits for this merge.
 	Release string
 }
 
-// Caused returns the part of the plan that needs approvals: the pull request's own changes, and whatever its merge releases.
-func (p Proposal) Caused() Planned {
+// Counted returns the plans whose risks need approvals.
+func (p Proposal) Counted() []diff.Plan {
 	if p.Release != "" {
-		return p.Whole
+		return []diff.Plan{p.Difference, p.Live.Plan}
 	}
-	return p.Own
+	return []diff.Plan{p.Difference}
 }
 
-// PlanProposal plans the result of a merge, and finds what the base branch would change anyway. Both plans share one
-// observation of AWS and of the state store. base is nil if there is nothing to compare with.
-func (p Planner) PlanProposal(ctx context.Context, merged desired.Cluster, base *desired.Cluster) (Proposal, error) {
-	ctx = kopsstore.WithSnapshot(ctx, p.Cache, merged.ConfigBase)
-	whole, err := p.draftPlan(ctx, merged, Options{})
+// PlanProposal compares the result of a merge with the base branch and with AWS.
+func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error) {
+	ctx = kopsstore.WithSnapshot(ctx, p.Cache, merge.Result.ConfigBase)
+	live, err := p.draftPlan(ctx, merge.Result, Options{})
 	if err != nil {
 		return Proposal{}, err
 	}
 
-	undivided := Proposal{Whole: whole.Planned, Own: whole.Planned}
-	if base == nil {
-		return undivided, nil
-	}
-	if !whole.Compared && !base.Policy.Deletion {
-		return undivided, nil // a deletion or a refusal by kops replaces all other changes
+	proposal := Proposal{Live: live.Planned}
+	if len(live.Plan.Forbidden()) > 0 {
+		return proposal, nil // it cannot be merged, whoever approves it
 	}
 
-	proposal, err := p.compareWithBase(ctx, whole, *base)
+	// No commit describes a cluster that is adopted, or whose manifests are mended. What runs takes the place of the base.
+	proposal.Difference, err = p.compareCommits(ctx, merge, live.State.HasControlPlane())
+	if errors.Is(err, errNoBase) {
+		proposal.Release = "adds or mends the manifests of a cluster that exists"
+		return proposal, nil
+	}
+	if err != nil {
+		return Proposal{}, err
+	}
+
+	if merge.Base != nil {
+		p.findRelease(ctx, &proposal, live, *merge.Base)
+	}
+	return proposal, ctx.Err()
+}
+
+var errNoBase = errors.New("the base branch does not describe the cluster")
+
+// compareCommits returns [Proposal.Difference]. exists says whether AWS has the cluster.
+func (p Planner) compareCommits(ctx context.Context, merge Merge, exists bool) (diff.Plan, error) {
+	base, err := p.renderCommit(ctx, merge.Base)
+	if bootfiles.IsUnrenderable(err) || (merge.Base == nil && exists) {
+		return diff.Plan{}, errNoBase
+	}
+	if err != nil {
+		return diff.Plan{}, fmt.Errorf("render the base branch: %w", err)
+	}
+
+	merged, err := p.renderCommit(ctx, &merge.Result)
+	if err != nil {
+		return diff.Plan{}, fmt.Errorf("render the result of the merge: %w", err)
+	}
+
+	// Peers are not rendered, because a fleet has a hundred.
+	var peers []diff.Manifests
+	for _, peer := range merge.Peers {
+		peers = append(peers, diff.Manifests{Documents: peer.Documents(), Annotations: peer.Annotations()})
+	}
+	return diff.BetweenCommits(base, merged, peers), nil
+}
+
+// renderCommit returns a cluster as it is once its manifests are applied. cluster may be nil.
+func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (diff.Commit, error) {
+	if cluster == nil || cluster.Policy.Deletion {
+		return diff.Commit{}, nil
+	}
+
+	rendered, err := p.Kops.Preview(ctx, *cluster)
+	if err != nil {
+		return diff.Commit{}, err
+	}
+
+	return diff.Commit{
+		Topology:  rendered.Topology,
+		Manifests: diff.Manifests{Documents: rendered.RenderedManifests, Annotations: cluster.Annotations()},
+		Policy:    diff.Policy{KeepUnwanted: !cluster.Policy.Prune, Rolling: cluster.Rolling, Stopped: cluster.Policy.Stopped},
+	}, nil
+}
+
+// findRelease sets HasPending and Release. For a release, it adds the security findings of drift corrections to the live plan.
+func (p Planner) findRelease(ctx context.Context, proposal *Proposal, live *draft, cluster desired.Cluster) {
+	drifted := listDrifted(live.Drift)
+
+	base, err := p.planBase(ctx, cluster, live)
 	if err == nil {
-		return proposal, nil
-	}
-	if ctx.Err() != nil {
-		return Proposal{}, ctx.Err()
+		drifted = append(drifted, listDrifted(base.Drift)...)
+		proposal.HasPending = !base.Plan.Empty()
+		proposal.Release = describeRelease(proposal.Difference, live, base)
+	} else {
+		// The pull request may be what mends the base branch, so its plan must not fail.
+		proposal.HasPending = !live.Plan.IsTeardown()
+		proposal.Release = fmt.Sprintf("may release what is pending (%v)", err)
 	}
 
-	// The whole plan is still worth showing, and the pull request may be what mends the base branch.
-	undivided.Undivided = err
-	return undivided, nil
+	if proposal.Release != "" {
+		proposal.Live.Plan.ClassifyCorrections(drifted)
+	}
 }
 
-// compareWithBase divides a plan by cause, and finds out whether its merge releases what is pending.
-func (p Planner) compareWithBase(ctx context.Context, whole *draft, base desired.Cluster) (Proposal, error) {
-	baseline, err := p.planBase(ctx, base, whole)
-	if err != nil {
-		return Proposal{}, err
+func listDrifted(report *drift.Report) (refs []topology.Ref) {
+	if report == nil {
+		return nil
 	}
 
-	proposal := divide(whole, baseline)
-	if len(proposal.Pending.Plan.Risks()) == 0 {
-		return proposal, nil
+	for _, finding := range report.Findings {
+		refs = append(refs, finding.Ref)
 	}
-
-	// Only now is it worth finding out whether the base branch is held up.
-	if err := p.findObstacles(ctx, baseline); err != nil {
-		return Proposal{}, fmt.Errorf("check the plan of the base branch: %w", err)
-	}
-	proposal.Release = describeRelease(proposal, whole, baseline)
-	return proposal, nil
-}
-
-// findObstacles runs those steps of [Planner.finishPlan] on the base branch's plan that can refuse it, or make it wait for a person.
-func (p Planner) findObstacles(ctx context.Context, base *draft) error {
-	base.reviewHalts()
-	base.FirstPlan = reviewFirstPlan(base.Planned)
-	if err := p.runChecks(ctx, base); err != nil {
-		return err
-	}
-
-	base.reviewStoppedWork(ctx, p.Store)
-	return nil
+	return refs
 }
 
 // describeRelease returns [Proposal.Release]. A change that only waits for a time or for other clusters starts without any merge.
-func describeRelease(proposal Proposal, merged, base *draft) string {
+func describeRelease(difference diff.Plan, merged, base *draft) string {
 	before, after := base.manifests.Policy, merged.manifests.Policy
 	isAdded := func(id string) bool { return !slices.Contains(before.Confirm, id) }
 	isReleased := func(group topology.Ref) bool { return len(merged.Plan.Held[group]) == 0 }
+	isDropped := func(change diff.Change) bool { return change.Destroys() && !merged.Plan.Change(change.Ref).Destroys() }
+	annotation := desired.FindEditedInstruction(base.manifests, merged.manifests)
 
 	switch {
 	case slices.ContainsFunc(after.Confirm, isAdded):
 		return "adds a confirmation"
+	case annotation != "":
+		return "edits " + annotation
 	case before.Paused != "" && after.Paused == "":
 		return "ends the pause"
 	case before.Stopped && !after.Stopped:
@@ -123,9 +176,9 @@ func describeRelease(proposal Proposal, merged, base *draft) string {
 		return "mends a plan that is refused"
 	case base.AwaitsConfirmation().IsSet() && !merged.AwaitsConfirmation().Is(base.AwaitsConfirmation().MessageID):
 		return "mends a plan that needs a confirmation"
-	case slices.ContainsFunc(proposal.Canceled.Changes, diff.Change.Destroys):
+	case slices.ContainsFunc(base.Plan.Changes, isDropped):
 		return "drops a deletion, for which the rules may have refused the plan"
-	case proposal.Own.Plan.HasRelaxedSettings():
+	case difference.HasRelaxedSettings():
 		return "loosens the limits that a rollout may be waiting for"
 	}
 	return ""
@@ -143,11 +196,13 @@ func endsHalt(merged, base *draft) bool {
 	})
 }
 
-// planBase compares the base branch with the state that whole has observed. It runs no preflight and does not ask Kubernetes.
+// planBase compares the base branch with the state that whole has observed, as far as is needed to tell what holds that plan up.
 func (p Planner) planBase(ctx context.Context, cluster desired.Cluster, whole *draft) (*draft, error) {
 	switch {
 	case cluster.Policy.Deletion:
 		return nil, errors.New("the base branch deletes the cluster")
+	case whole.manifests.Policy.Deletion:
+		return nil, errors.New("a deletion replaces all other changes")
 	case cluster.Region != whole.Cluster.Region || cluster.ConfigBase != whole.Cluster.ConfigBase:
 		return nil, errors.New("the base branch has the cluster in another region or state store")
 	case whole.Restore.IsActive():
@@ -179,64 +234,35 @@ func (p Planner) planBase(ctx context.Context, cluster desired.Cluster, whole *d
 		return nil, errors.New("kops cannot render the base branch")
 	}
 
-	base.classifyUnedited(whole.Cluster)
 	if err := base.applyDriftPolicy(ctx, p.Store); err != nil {
 		return nil, fmt.Errorf("find the drift of the base branch: %w", err)
 	}
-	base.Cost = estimateCost(p.Prices, base.Planned)
+	if base.Plan.Empty() {
+		return base, nil
+	}
+
+	// These steps of finishPlan can refuse a plan, or make it wait for a person.
+	base.reviewHalts()
+	base.FirstPlan = reviewFirstPlan(base.Planned)
+	if err := p.runChecks(ctx, base); err != nil {
+		return nil, fmt.Errorf("check the plan of the base branch: %w", err)
+	}
+	base.reviewStoppedWork(ctx, p.Store)
 	return base, nil
 }
 
-// classifyUnedited adds the security findings and relaxed settings of the base branch that the merge does not edit again.
-func (d *draft) classifyUnedited(merged desired.Cluster) {
-	manifestsOf := func(cluster desired.Cluster) diff.Manifests {
-		return diff.Manifests{Documents: cluster.RenderedManifests, Annotations: cluster.Annotations()}
-	}
-	var edited diff.Plan
-	edited.ClassifySecurity(manifestsOf(d.Cluster), manifestsOf(merged))
-
-	stored := diff.Manifests{Documents: d.Cluster.StoredManifests, Annotations: d.Accepted.Annotations}
-	d.Plan.ClassifySecurity(stored, manifestsOf(d.Cluster))
-	d.Plan.Security = slices.DeleteFunc(d.Plan.Security, func(finding diff.SecurityFinding) bool {
-		return slices.ContainsFunc(edited.Security, func(edit diff.SecurityFinding) bool { return edit.Path == finding.Path })
-	})
-
-	approved := maps.Clone(d.Accepted.Rolling)
-	maps.DeleteFunc(approved, func(group topology.Ref, _ topology.RollingUpdate) bool {
-		return !reflect.DeepEqual(d.Cluster.Rolling[group], merged.Rolling[group])
-	})
-	d.Plan.RecordRelaxedSettings(d.Cluster.Topology, d.Cluster.Rolling, approved)
-}
-
-// divide returns the proposal for two plans of the same observation.
-func divide(whole, base *draft) Proposal {
-	proposal := Proposal{Whole: whole.Planned, Own: whole.Planned}
-	own, pending := diff.Attribute(whole.Plan, base.Plan)
-	hasPending := len(pending.Risks()) > 0
-
-	// The base has not had all checks, so the cause of a refusal is unknown.
-	if len(whole.Plan.Forbidden()) > 0 {
-		if hasPending {
-			proposal.Undivided = errors.New("a plan is refused as a whole")
-		}
-		return proposal
+// RenderDifference converts [Proposal.Difference] for [render.SummarizeEdit].
+func (p Proposal) RenderDifference() render.Plan {
+	plan := p.Difference.WithAddonRolls()
+	rendered := render.Plan{
+		Risk:           plan.Risk(),
+		IndirectRisk:   plan.IndirectRisk(),
+		DeletesCluster: plan.IsTeardown(),
+		Security:       plan.Security,
 	}
 
-	// These plans include the drift that is only reported. A resource that only the base wants may not have been observed.
-	proposal.Canceled = diff.Canceled(whole.replan(nil), base.replan(nil))
-	proposal.Canceled.Changes = slices.DeleteFunc(proposal.Canceled.Changes, func(change diff.Change) bool {
-		mayExist := change.Have == nil && (kindsFoundByName[change.Ref.Kind] || change.Ref.Kind == topology.KindDNSRecord)
-		return mayExist || change.Effect == diff.Forbid
-	})
-	if !hasPending {
-		return proposal
+	for _, change := range plan.Changes {
+		rendered.Lines = append(rendered.Lines, render.Line{Change: change})
 	}
-
-	proposal.Own = whole.withPart(own)
-	proposal.Own.Cost.Known = whole.Cost.Known && base.Cost.Known
-	proposal.Own.Cost.Monthly -= base.Cost.Monthly
-
-	proposal.Pending = whole.withPart(pending)
-	proposal.Pending.Cost = prices.Comparison{}
-	return proposal
+	return rendered
 }

@@ -21,7 +21,6 @@ func TestWhatAMergeReleases(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		base, merged func(*draft)
-		canceled     []diff.Change
 		want         string
 	}{
 		"the base branch only waits for its time": {},
@@ -32,8 +31,10 @@ func TestWhatAMergeReleases(t *testing.T) {
 		"an old confirmation stays": {base: confirm, merged: confirm},
 		"a confirmation is added":   {merged: confirm, want: "adds a confirmation"},
 		"a deletion is dropped": {
-			canceled: []diff.Change{{Ref: workers.Ref(), Effect: diff.Delete, Have: workers}},
-			want:     "drops a deletion, for which the rules may have refused the plan",
+			base: func(d *draft) {
+				d.Plan.Changes = []diff.Change{{Ref: workers.Ref(), Effect: diff.Delete, Have: workers}}
+			},
+			want: "drops a deletion, for which the rules may have refused the plan",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -45,8 +46,7 @@ func TestWhatAMergeReleases(t *testing.T) {
 				return d
 			}
 
-			proposal := Proposal{Canceled: diff.Plan{Changes: c.canceled}}
-			if got := describeRelease(proposal, plan(c.merged), plan(c.base)); got != c.want {
+			if got := describeRelease(diff.Plan{}, plan(c.merged), plan(c.base)); got != c.want {
 				t.Errorf("describeRelease() = %q, want %q", got, c.want)
 			}
 		})

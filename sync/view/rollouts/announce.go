@@ -20,7 +20,7 @@ type Earlier struct {
 	HasAllChanges bool `json:"hasAllChanges,omitempty"`
 }
 
-// continueFrom sets Earlier and BeganInHalt from the record before. The record must have its own change.
+// continueFrom sets Earlier and BeganInHalt from the record before.
 func (r *Record) continueFrom(last Record) {
 	r.BeganInHalt = last.State == Halted || last.BeganInHalt
 	if last.State != Continued {
@@ -38,7 +38,7 @@ func (r *Record) continueFrom(last Record) {
 			HasAllChanges: true,
 		}
 	}
-	if r.Own.Change != "" {
+	if r.SpecDigest != last.SpecDigest {
 		r.Earlier.HasAllChanges = false
 	}
 }

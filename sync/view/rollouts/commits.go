@@ -26,20 +26,12 @@ func (c CommitRange) newestHash() string {
 }
 
 // trimForComments returns what the comments on pull requests need of a range that is in the audit log or in a later range.
-func (c CommitRange) trimForComments(hasSucceeded bool) CommitRange {
-	// The newest of the carried commits still shows that the new ones were not alone.
-	if !hasSucceeded && c.Carried > 1 {
-		c.Commits = c.Commits[c.Carried-1:]
-		c.Carried = 1
-	}
-
+func (c CommitRange) trimForComments() CommitRange {
 	c.Gap = changelog.Gap{}
 	c.Commits = slices.Clone(c.Commits)
 	for i, commit := range c.Commits {
-		if len(commit.Fields) > 1 {
-			c.Commits[i].Fields = commit.Fields[:1]
-			c.Commits[i].FieldsOmitted += len(commit.Fields) - 1
-		}
+		c.Commits[i].Fields = nil
+		c.Commits[i].FieldsOmitted += len(commit.Fields)
 	}
 	return c
 }

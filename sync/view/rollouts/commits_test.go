@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -37,7 +38,14 @@ func (b branch) list(query changelog.Query) (changelog.Range, bool) {
 
 func (b branch) target() Target {
 	head := b[len(b)-1].Hash
-	return Target{Cluster: cluster, Digest: head, Head: head, ListCommits: b.list}
+	target := Target{Cluster: cluster, Digest: head, Head: head, ListCommits: b.list}
+
+	for _, commit := range b {
+		if len(commit.Fields) == 0 || !strings.HasSuffix(commit.Fields[0].Path, "/paused") {
+			target.SpecDigest = commit.Hash
+		}
+	}
+	return target
 }
 
 // targetAt returns the target of a branch that has only one commit.
@@ -74,62 +82,51 @@ func TestARolloutAppliesARangeOfCommits(t *testing.T) {
 		steps []step
 		// wantAudited has the result, the commit that answers for it, and the range of each audited rollout.
 		wantAudited []string
-		// wantPulls has what the pull request of each commit of the last branch is told.
-		wantPulls []State
 	}{
 		{
 			name:        "the commits of a freeze are applied together",
 			steps:       []step{{branch{ssh}, frozen}, {branch{ssh, note}, frozen}, {branch{ssh, note}, rolling}, {branch{ssh, note}, done}},
 			wantAudited: []string{"succeeded note [ssh note]"},
-			wantPulls:   []State{Succeeded, Succeeded},
 		},
 		{
 			name:        "a commit that adds to the same list continues the rollout",
 			steps:       []step{{branch{ssh}, rolling}, {branch{ssh, moreSSH}, rolling}, {branch{ssh, moreSSH}, done}},
 			wantAudited: []string{"continued ssh [ssh]", "succeeded more-ssh [ssh more-ssh]"},
-			wantPulls:   []State{Succeeded, Succeeded},
 		},
 		{
 			name:        "a revert supersedes the rollout",
 			steps:       []step{{branch{image}, rolling}, {branch{image, revert}, done}},
 			wantAudited: []string{"superseded image [image]", "succeeded revert [image revert]"},
-			wantPulls:   []State{Superseded, Succeeded},
 		},
 		{
 			name:        "commits of one poll each get their own result",
 			steps:       []step{{branch{ssh, image, revert}, rolling}, {branch{ssh, image, revert}, done}},
 			wantAudited: []string{"succeeded revert [ssh image revert]"},
-			wantPulls:   []State{Succeeded, Superseded, Succeeded},
 		},
 		{
 			name:        "a commit that needs no change is named, and an applied one is not named again",
 			steps:       []step{{branch{ssh}, rolling}, {branch{ssh}, done}, {branch{ssh, note}, done}, {branch{ssh, note}, done}},
 			wantAudited: []string{"succeeded ssh [ssh]", "succeeded note [note]"},
-			wantPulls:   []State{Succeeded, Succeeded},
 		},
 		{
 			name:        "a commit that a force push drops while it waits is not applied",
 			steps:       []step{{branch{ssh, image}, frozen}, {branch{ssh, note}, rolling}, {branch{ssh, note}, done}},
 			wantAudited: []string{"succeeded note [ssh note]"},
-			wantPulls:   []State{Succeeded, Succeeded},
 		},
 		{
 			name:        "a halt belongs to the commit of the poll that changed the group",
 			steps:       []step{{branch{image, otherOne, note}, rolling}, {branch{image, otherOne, note}, halted}},
 			wantAudited: []string{"halted image [image other note]"},
-			wantPulls:   []State{Halted, Halted, Halted},
 		},
 		{
 			name:        "the halt of a retry still belongs to the commit that changed the group",
 			steps:       []step{{branch{image, ssh}, frozen}, {branch{image, ssh, note}, rolling}, {branch{image, ssh, note}, halted}},
 			wantAudited: []string{"halted image [image ssh note]"},
-			wantPulls:   []State{Halted, Halted, Halted},
 		},
 		{
 			name:        "after a halt and its revert, the other commits succeed",
 			steps:       []step{{branch{ssh, image}, rolling}, {branch{ssh, image}, halted}, {branch{ssh, image, revert}, done}},
 			wantAudited: []string{"halted image [ssh image]", "succeeded revert [ssh image revert]"},
-			wantPulls:   []State{Succeeded, Halted, Succeeded},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -147,15 +144,6 @@ func TestARolloutAppliesARangeOfCommits(t *testing.T) {
 
 			if d := cmp.Diff(tt.wantAudited, describeAudited(records)); d != "" {
 				t.Errorf("audited rollouts (-want +got):\n%s", d)
-			}
-
-			var pulls []State
-			for _, commit := range tt.steps[len(tt.steps)-1].branch {
-				shown, _ := OfPullRequest(records, commit.PullRequest.Number)
-				pulls = append(pulls, shown.State)
-			}
-			if d := cmp.Diff(tt.wantPulls, pulls); d != "" {
-				t.Errorf("results of the pull requests (-want +got):\n%s", d)
 			}
 		})
 	}
@@ -187,19 +175,6 @@ func TestWhereTheNextRangeBegins(t *testing.T) {
 				t.Errorf("Base = %q, want applied", next.Base)
 			}
 		})
-	}
-}
-
-func TestAPullRequestIsNotShownTheChangeOfAnother(t *testing.T) {
-	record := Record{State: Succeeded, Change: "resize group nodes"}
-	record.Commits = branch{
-		merged(1, "ssh", diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "a", IsItem: true}),
-		merged(2, "size", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.maxSize", Old: "2", New: "3"}),
-	}
-
-	const want = "Cluster spec.sshAccess: added a"
-	if shown, _ := OfPullRequest([]Record{record}, 1); shown.Change != want {
-		t.Errorf("Change = %q, want %q", shown.Change, want)
 	}
 }
 

@@ -35,6 +35,7 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 		ID:          rand.Text(),
 		Cluster:     target.Cluster,
 		Digest:      target.Digest,
+		SpecDigest:  target.SpecDigest,
 		Commit:      target.Head,
 		Maintenance: maintenance && hasWork,
 		Change:      noChange,
@@ -54,7 +55,7 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 	plan := change.Render()
 	record.describePlan(plan)
 	record.inheritFrom(last, plan, s.Stages)
-	record.setOwnChange(last, plan, change.Drifted)
+	record.Planned = listPlanned(last, plan)
 	record.Removes = change.OnlyRemoves
 	if maintenance && change.CorrectsDrift {
 		record.Change = shortenText("correct drift: " + record.Change)

@@ -2,40 +2,32 @@ package rollouts
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
+	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/topology"
 )
 
-// A Fingerprint has short hashes of a field's name and of its desired value. Want is empty if the value is.
-type Fingerprint struct {
-	Field string `json:"f"`
-	Want  string `json:"w,omitempty"`
-}
-
-// newFingerprint returns the fingerprint of the field at path. owner is a resource, an instance group, or empty for the Cluster.
-func newFingerprint(owner, path, want string) Fingerprint {
-	f := Fingerprint{Field: shortHash(owner + " " + path)}
-	if want != "" {
-		f.Want = shortHash(want)
-	}
-	return f
-}
-
-// shortHash returns the beginning of the text's SHA-256 in hex. It is short because a record stores one or two for each field.
-func shortHash(text string) string {
-	const keptBytes = 6
-	sum := sha256.Sum256([]byte(text))
-	return hex.EncodeToString(sum[:keptBytes])
-}
+// A Fingerprint is a short hash of a field of a launch template, with its desired value.
+type Fingerprint string
 
 func fingerprintOf(d diff.Difference) Fingerprint {
-	return newFingerprint(d.Ref.String(), d.Path, d.Want)
+	return Fingerprint(fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, d.Ref, d.Path, " ", d.Want))))
 }
 
-func listFingerprints(plan render.Plan) (all []Fingerprint) {
+// listPlanned returns [Record.Planned] for the plan that follows the last record. A refused plan hides what is still pending.
+func listPlanned(last Record, plan render.Plan) (all []Fingerprint) {
+	isRefused := slices.ContainsFunc(plan.Lines, func(l render.Line) bool { return l.Change.Effect == diff.Forbid })
+	if isRefused && last.State != Succeeded {
+		return last.Planned
+	}
+
 	for _, line := range plan.Lines {
+		if line.Change.Ref.Kind != topology.KindLaunchTemplate {
+			continue
+		}
 		for _, d := range line.Change.Differences() {
 			all = append(all, fingerprintOf(d))
 		}

@@ -1,7 +1,7 @@
 // Package rollouts tracks the progress and the result of each change to a cluster.
 //
 // A rollout applies a range of commits to a cluster, over as many reconciles as that takes. Its [Record] is the single
-// source for the comment on the merged pull request, the audit log, notifications and the UI. A [Tracker] updates the records
+// source for the audit log, notifications and the UI. A [Tracker] updates the records
 // from the status after each reconcile, and saves them in the state store. No decision about a cluster depends on them.
 package rollouts
 
@@ -42,8 +42,10 @@ type Record struct {
 	Cluster string `json:"cluster"`
 	// Digest is a hash of the manifests. Commit is the newest of the range, and Author, PullRequest and Approvers are of that commit.
 	Digest string `json:"manifestDigest"`
-	Commit string `json:"commit"`
-	Author string `json:"author,omitempty"`
+	// SpecDigest is that of [desired.Cluster], which a pause or a confirmation leaves as it is.
+	SpecDigest string `json:"specDigest,omitempty"`
+	Commit     string `json:"commit"`
+	Author     string `json:"author,omitempty"`
 	// PullRequest is zero for a direct push, for maintenance, and until the Git host has identified the pull request.
 	PullRequest PullRequest `json:"pullRequest,omitzero"`
 	// Approvers is a list of user names, separated by commas. Override is the confirmation ID that overrode the rules in
@@ -92,9 +94,8 @@ type Record struct {
 	// HaltedBy is the commit whose change has halted, if that is an earlier one than Commit.
 	HaltedBy Origin `json:"haltedBy,omitzero"`
 
-	// Planned has the differences of the first plan, by which the next rollout knows what was pending. It is dropped then.
+	// Planned has how the first plan changes launch templates, by which the next rollout knows what was pending. It is dropped then.
 	Planned []Fingerprint `json:"planned,omitempty"`
-	Own     OwnChange     `json:"own,omitzero"`
 
 	// Earlier is zero unless the record continues a rollout that has started. BeganInHalt is set while a halt from before the record
 	// lasts.
@@ -206,14 +207,15 @@ func (r Record) withoutDetails() Record {
 	r.Remaining = nil
 	r.Planned = nil
 
-	if !r.followsOwnChange() {
-		r.Own.Settings = nil
-		r.Own.Outstanding = nil
-	}
 	if r.IsAudited() && !r.Published.End {
 		return r
 	}
 
-	r.CommitRange = r.trimForComments(r.State == Succeeded)
+	// A later record has all commits of one that has not succeeded.
+	if r.State != Succeeded {
+		r.Commits = r.NewCommits()
+		r.Carried = 0
+	}
+	r.CommitRange = r.trimForComments()
 	return r
 }

@@ -1,7 +1,6 @@
 package rollouts
 
 import (
-	"fmt"
 	"log/slog"
 	"maps"
 	"reflect"
@@ -51,6 +50,8 @@ type Target struct {
 	Cluster string
 	// Digest is the digest of the manifests, or empty if there are no valid manifests. Head is the branch's head commit.
 	Digest, Head string
+	// SpecDigest is that of [desired.Cluster].
+	SpecDigest string
 	// ListCommits is [changelog.Reader.List]. It returns false if Git cannot be read.
 	ListCommits func(changelog.Query) (changelog.Range, bool)
 }
@@ -88,15 +89,6 @@ func (t *Tracker) Update(target Target, current status.Status) {
 
 	now := currentTime()
 	t.modifyOpen(target, current, now, func(r *Record) { r.applyStatus(current, now) })
-
-	// The change of an earlier commit can end in this rollout.
-	records := t.Records(target.Cluster)
-	for _, r := range records {
-		if r.followsOwnChange() {
-			r.Own.follow(target, current, records[0], now)
-			t.Modify(r, func(saved *Record) { saved.Own = r.Own })
-		}
-	}
 }
 
 // hasResumed reports whether a halted rollout continues without a new commit, for example because a failing workload recovered.
@@ -139,7 +131,7 @@ func (t *Tracker) add(record Record) {
 	records := []Record{record}
 	for i, old := range t.clusters[record.Cluster] {
 		isCarried := changelog.Index(record.Commits, old.Commit) >= 0
-		if i < maxRecords-1 || isCarried || old.followsOwnChange() {
+		if i < maxRecords-1 || isCarried {
 			records = append(records, old.withoutDetails())
 		}
 	}
@@ -149,20 +141,9 @@ func (t *Tracker) add(record Record) {
 // EndRemoved ends the open records of the clusters that no longer have manifests.
 func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool) {
 	for _, r := range t.All() {
-		isUnfinished := r.IsOpen() || r.followsOwnChange()
-		if !isUnfinished || !isRemoved(r.Cluster) {
-			continue
+		if r.IsOpen() && isRemoved(r.Cluster) {
+			t.Modify(r, func(r *Record) { r.endUnfinished(Superseded, "commit %.10s removed the manifests", commit) })
 		}
-
-		const removed = "commit %.10s removed the manifests"
-		t.Modify(r, func(r *Record) {
-			if r.IsOpen() {
-				r.endUnfinished(Superseded, removed, commit)
-			}
-			if r.followsOwnChange() {
-				r.Own.end(Superseded, fmt.Sprintf(removed, commit), currentTime())
-			}
-		})
 	}
 }
 

@@ -179,17 +179,11 @@ paths:
         - {name: id, in: path, required: true, schema: {type: string}}
         - {name: user_id, in: path, required: true, schema: {type: integer}}
       responses: {'200': {description: ok, content: {application/json: {schema: {type: object}}}}}
-  '/groups/{id}/members/all/{user_id}':
-    get:
-      externalDocs: {url: 'https://docs.gitlab.com/api/group_members/#get-a-member-of-a-group-including-inherited-and-invited-members'}
-      parameters:
-        - {name: id, in: path, required: true, schema: {type: string}}
-        - {name: user_id, in: path, required: true, schema: {type: integer}}
-      responses: {'200': {description: ok, content: {application/json: {schema: {type: object}}}}}
-  '/groups/{id}/members/all':
+  '/groups/{id}/members':
     get:
       externalDocs: {url: 'https://docs.gitlab.com/api/group_members/'}
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
+        - {name: page, in: query, schema: {type: integer}}
         - {name: per_page, in: query, schema: {type: integer}}
       responses: {'200': {description: ok, content: {application/json: {schema: {type: array, items: {type: object}}}}}}

@@ -18,22 +18,20 @@ func (lab *approvalLab) updateBranch(name string, files map[string]string) {
 	lab.propose(7, name, files)
 }
 
-// expectAudited closes pull request 7, restarts the service, and checks whom an audit record would name.
+// expectAudited merges pull request 7, restarts the service, and checks whom an audit record would name.
 func (lab *approvalLab) expectAudited(want string) {
 	lab.t.Helper()
 	var merged host.PullRequest
 	lab.change(func() {
 		merged = lab.pulls[7]
 		delete(lab.pulls, 7)
+		lab.merged[7] = true
 	})
 	advance(5 * time.Minute)
 	lab.stopService()
 
 	shown := lab.newService(lab.t).cfg.Shown
-	names, err := host.Approvers(lab.t.Context(), shown.WithKeptApprovals(lab.fakeEnv), merged)
-	if err != nil {
-		lab.t.Fatal(err)
-	}
+	names, _ := shown.Approvers(merged)
 	if got := strings.Join(names, ", "); got != want {
 		lab.t.Errorf("the approvers are %q, want %q", got, want)
 	}
@@ -44,13 +42,13 @@ func withSecondCluster(files map[string]string) map[string]string {
 	return files
 }
 
-func TestAnApprovalIsOfTheFiles(t *testing.T) {
+func TestAnApprovalIsOfOneDifference(t *testing.T) {
 	// Each sequence starts with an approval of the head "b", which was kept across the push of "c".
 	for name, play := range map[string]func(lab *approvalLab){
 		"an update with another cluster's change needs no approval and no plan": func(lab *approvalLab) {
 			lab.takePlanned()
-			lab.push("d", withSecondCluster(labBase("")))
-			lab.updateBranch("e", withSecondCluster(labFiles("# b\n")))
+			lab.push("d", withSecondCluster(labBase()))
+			lab.updateBranch("e", withSecondCluster(labFiles("b")))
 			lab.expect("e", statusApproved)
 
 			if got := lab.takePlanned(); got != "" {
@@ -59,22 +57,22 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 			lab.expectAudited("ada")
 		},
 		"the reviewer is named although the pull request is listed after its squash": func(lab *approvalLab) {
-			lab.push("d", labFiles("# b\n"))
+			lab.push("d", labFiles("b"))
 			advance(time.Minute)
 			lab.expectAudited("ada")
 		},
 		"other manifests with the same risks are not covered": func(lab *approvalLab) {
-			lab.propose(7, "d", labFiles("# d\n"))
+			lab.propose(7, "d", labFiles("d"))
 			lab.expect("d", statusUnapproved)
 			lab.expectAudited("")
 		},
 		"a further cluster ends it": func(lab *approvalLab) {
-			lab.propose(7, "d", withSecondCluster(labFiles("# b\n")))
+			lab.propose(7, "d", withSecondCluster(labFiles("b")))
 			lab.expect("d", statusUnapproved)
 		},
 		"one change of the rules does not cover another": func(lab *approvalLab) {
 			for _, head := range []string{"d", "e"} {
-				files := labFiles("# b\n")
+				files := labFiles("b")
 				files[rules.File] += "# " + head + "\n"
 				lab.propose(7, head, files)
 				lab.expect(head, statusUnapproved)
@@ -84,61 +82,89 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 			}
 		},
 		"it does not return with the old head": func(lab *approvalLab) {
-			lab.propose(7, "d", labFiles("# d\n"))
+			lab.propose(7, "d", labFiles("d"))
 			lab.expect("d", statusUnapproved)
 
-			lab.propose(7, "b", labFiles("# b\n"))
+			lab.propose(7, "b", labFiles("b"))
 			lab.expect("b", statusOutdated)
 		},
 		"an approval of a head between two polls does not count": func(lab *approvalLab) {
-			lab.propose(7, "d", labFiles("# d\n"))
+			lab.propose(7, "d", labFiles("d"))
 			lab.review("ada", true)
-			lab.propose(7, "e", labFiles("# b\n"))
+			lab.propose(7, "e", labFiles("b"))
 			lab.expect("e", statusUnapproved)
 		},
 		"an approval of a head whose plan failed does not count": func(lab *approvalLab) {
 			lab.change(func() { lab.awsErr = errors.New("AWS is down") })
-			lab.propose(7, "d", labFiles("# d\n"))
+			lab.propose(7, "d", labFiles("d"))
 			lab.expect("d", "the risk is unknown")
 			lab.review("ada", true)
 
 			lab.change(func() { lab.awsErr = nil })
-			lab.propose(7, "e", labFiles("# b\n"))
+			lab.propose(7, "e", labFiles("b"))
 			lab.expect("e", statusUnapproved)
 		},
 		"an update that takes back a change of the base ends it": func(lab *approvalLab) {
-			lab.push("d", labBase("# d\n"))
-			lab.updateBranch("e", labFiles("# b\n"))
+			lab.push("d", labBase("d"))
+			lab.updateBranch("e", labFiles("b"))
 			lab.expect("e", statusUnapproved)
 		},
-		"it ends when the base changes the same files": func(lab *approvalLab) {
-			lab.push("d", labBase("# d\n"))
+		"it survives an update with another edit of the same cluster": func(lab *approvalLab) {
+			lab.push("d", labBase("d"))
+			lab.expect("c", statusApproved)
+
+			lab.updateBranch("e", labFiles("b", "d"))
+			lab.expect("e", statusApproved)
+		},
+		"it survives a push that only edits a comment": func(lab *approvalLab) {
+			files := labFiles("b")
+			files["one"] += "# a comment\n"
+			lab.propose(7, "d", files)
+			lab.expect("d", statusApproved)
+		},
+		"it ends when its edits have reached the branch, and does not return when they are reverted": func(lab *approvalLab) {
+			lab.push("d", labFiles("b"))
+			advance(time.Minute)
+			lab.push("e", labBase())
 			lab.expect("c", statusUnapproved)
+
+			lab.updateBranch("1", labFiles("b"))
+			lab.expect("1", "not counted: ada (earlier commit)")
+		},
+		"a merge leaves the success": func(lab *approvalLab) {
+			lab.expectAudited("ada")
+			lab.expect("c", statusApproved)
+		},
+		"closing withdraws the success, also if the service was down": func(lab *approvalLab) {
+			lab.stopService()
+			lab.closePullRequest(7)
+			lab.startService(lab.t)
+			lab.expect("c", "error: withdrawn")
 		},
 		"a new risk is not covered": func(lab *approvalLab) {
-			lab.propose(7, "d", labFiles("# b\n"))
+			lab.propose(7, "d", labFiles("b"))
 			lab.changeAWS(func() { lab.surplus = []string{"batch", "web"} })
 			lab.expect("d", statusOutdated)
 		},
 		"a dismissal is noticed together with an unrelated merge": func(lab *approvalLab) {
 			lab.change(func() { lab.reviews[7] = []host.Review{{Author: "ada", Commit: hash("b"), At: time.Now()}} })
-			lab.push("d", labBase(""))
+			lab.push("d", labBase())
 			lab.expect("c", statusUnapproved)
 		},
 		"another base ends it": func(lab *approvalLab) {
 			lab.retarget("stack")
-			lab.propose(7, "c", labFiles("# b\n"))
+			lab.propose(7, "c", labFiles("b"))
 			lab.expect("c", statusUnapproved)
 		},
 		"closing and reopening ends it": func(lab *approvalLab) {
 			lab.change(func() { delete(lab.pulls, 7) })
 			advance(5 * time.Minute)
-			lab.propose(7, "c", labFiles("# b\n"))
-			lab.expect("c", statusOutdated)
+			lab.propose(7, "c", labFiles("b"))
+			lab.expect("c", statusUnapproved)
 		},
 		"it survives a restart, unless the state is lost": func(lab *approvalLab) {
 			lab.stopService()
-			lab.propose(7, "d", labFiles("# b\n"))
+			lab.propose(7, "d", labFiles("b"))
 			lab.startService(lab.t)
 			lab.expect("d", statusApproved)
 
@@ -148,19 +174,16 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 			lab.expect("d", statusUnapproved)
 		},
 		"it counts in a merge queue": func(lab *approvalLab) {
-			lab.enqueue("main", 7, "d", labFiles("# b\n"))
+			lab.enqueue("main", 7, "d", labFiles("b"))
 			lab.expect("d", statusApproved)
 		},
-		"it does not count behind a change of the same files in a merge queue": func(lab *approvalLab) {
-			lab.propose(8, "1", labBase("# 1\n"))
-			lab.enqueue("main", 8, "d", labBase("# 1\n"))
+		"it counts behind another edit of the same cluster in a merge queue": func(lab *approvalLab) {
+			lab.propose(8, "1", labBase("1"))
+			lab.enqueue("main", 8, "d", labBase("1"))
 			lab.change(func() {
-				lab.commits[hash("e")] = labFiles("# b\n# 1\n")
+				lab.commits[hash("e")] = labFiles("b", "1")
 				lab.refs["refs/heads/gh-readonly-queue/main/pr-7-"+hash("d")] = hash("e")
 			})
-			lab.expect("e", "lacks approvals")
-
-			lab.review("ada", true)
 			lab.expect("e", statusApproved)
 		},
 	} {
@@ -170,7 +193,7 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 				lab.service = lab.startService(t, newFakeGitHub(lab.fakeEnv).connect(t))
 				lab.expect("b", statusUnapproved)
 				lab.review("ada", true)
-				lab.propose(7, "c", labFiles("# b\n"))
+				lab.propose(7, "c", labFiles("b"))
 				lab.expect("c", statusApproved)
 
 				play(lab)
@@ -188,15 +211,16 @@ func TestTheRecordOfEarlierHeadsIsBounded(t *testing.T) {
 		t.Errorf("got %d earlier heads, want %d", got, maxEarlierHeads)
 	}
 
-	shown := ShownPlans{plans: map[int]shownPlan{}}
-	for number := 2 * maxClosedPlans; number > 0; number-- {
-		shown.plans[number] = plan
-		shown.markClosed(number)
+	shown := newFakeEnv(t).newService(t).cfg.Shown
+	for number := 2 * maxMergedPlans; number > 0; number-- {
+		if err := shown.save(number, shownPlan{Head: "head", Merged: time.Now()}); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if got := len(shown.plans); got != maxClosedPlans {
-		t.Errorf("got %d closed pull requests, want %d", got, maxClosedPlans)
+	if got := len(shown.plans); got != maxMergedPlans {
+		t.Errorf("got %d merged pull requests, want %d", got, maxMergedPlans)
 	}
 	if shown.find(1).Head == "" {
-		t.Error("the pull request that was closed last is forgotten")
+		t.Error("the pull request that was merged last is forgotten")
 	}
 }

@@ -1,0 +1,72 @@
+package sync
+
+import (
+	"context"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/rollouts"
+)
+
+// A lateHost knows the pull request of a commit only once it has indexed the merge.
+type lateHost struct {
+	host.Host
+	isIndexed bool
+}
+
+func (h *lateHost) Merged(context.Context, string, string) (host.PullRequest, error) {
+	if !h.isIndexed {
+		return host.PullRequest{}, host.ErrNotFound
+	}
+	return host.PullRequest{Number: 7, Author: "bob", Head: "head"}, nil
+}
+
+func (*lateHost) Reviews(context.Context, int) ([]host.Review, error) {
+	return []host.Review{{Author: "ada", Approved: true, Commit: "head"}}, nil
+}
+
+func (*lateHost) Role(context.Context, string) (host.Role, error) { return host.Write, nil }
+
+func TestTheAuditLogAddsAPullRequestThatTheHostNamesLate(t *testing.T) {
+	commits := newTwoCommits(t)
+	r := commits.follow(t, gitrepo.Config{})
+
+	// The rollout has ended, and is in the audit log without a pull request.
+	record := rollouts.Record{ID: "1", Cluster: "ha", State: rollouts.Succeeded, Created: time.Now()}
+	record.Commits = []changelog.Commit{{Hash: commits.newer}}
+	record.Published.End = true
+
+	doc := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json"))
+	if err := doc.Save(map[string][]rollouts.Record{"ha": {record}}); err != nil {
+		t.Fatal(err)
+	}
+
+	late := &lateHost{}
+	r.rollouts.host = late
+	r.rollouts.tracker = rollouts.Open(doc, r.log, func(string, []rollouts.Record) {})
+	r.rollouts.findPullRequests(t.Context(), record)
+
+	late.isIndexed = true
+	clear(r.rollouts.askAfter)
+	record, _ = r.rollouts.tracker.Latest("ha")
+	r.rollouts.findPullRequests(t.Context(), record)
+	if err := r.auditLog.Flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	archive := must(gitrepo.OpenArchive(commits.url))
+	trail := must(audit.Load(must(archive.Notes(audit.Ref))))
+	namesAda := func(file []byte) bool { return strings.Contains(string(file), `"approvers":["ada"]`) }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(trail.Files)), namesAda) {
+		t.Errorf("no record names the approver: %s", trail.Files)
+	}
+}
