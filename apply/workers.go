@@ -50,7 +50,8 @@ func (e *executor) removeWorkers(ctx context.Context, remove action.RemoveWorker
 		waits = append(waits, w.Next().Wait)
 	}
 
-	if group, isScalingGroup := remove.Group.(topology.AutoScalingGroup); isScalingGroup && remove.Reason == action.ForRollout && !remove.Hold.IsSet() {
+	group, isScalingGroup := remove.Group.(topology.AutoScalingGroup)
+	if isScalingGroup && remove.Reason == action.ForRollout && !remove.Hold.IsSet() {
 		ending, err := e.remover.RenewWarmPool(ctx, group)
 		if err != nil {
 			return err
@@ -60,6 +61,9 @@ func (e *executor) removeWorkers(ctx context.Context, remove action.RemoveWorker
 
 	err = e.joinWaits(append(waits, held))
 	e.remover.KeepForWorkers(remove, workers, condition.WaitReason(err))
+	if isScalingGroup && err != nil {
+		return cmp.Or(e.remover.KeepLaunchesSuspended(ctx, group), err)
+	}
 	return err
 }
 

@@ -30,6 +30,20 @@ func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScaling
 	return r.groups.Suspend(ctx, name, []string{launchProcess})
 }
 
+// KeepLaunchesSuspended suspends the launches of a group whose scale-down advances, also if it terminates nothing now. After a pause
+// with unbalanced zones, Auto Scaling would otherwise launch and end one instance after another, and the scale-down wait for each.
+func (r *Remover) KeepLaunchesSuspended(ctx context.Context, group topology.AutoScalingGroup) error {
+	if !r.keepSuspended.has(group.Name) || r.in.Facts.Marks[group.Ref()].Other[topology.TagSuspended] != "" {
+		return nil
+	}
+
+	live, err := r.groups.Describe(ctx, group)
+	if err != nil {
+		return fmt.Errorf("read the group's processes: %w", err)
+	}
+	return r.suspendLaunches(ctx, live)
+}
+
 // ResumeLaunches resumes launches in the groups that Quorate has suspended, unless this reconcile still needs the suspension.
 // It is called after the last step.
 func (r *Remover) ResumeLaunches(ctx context.Context) error {

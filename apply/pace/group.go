@@ -139,18 +139,25 @@ func (s *groupState) sortOldInstances() {
 
 	slices.SortFunc(s.old, func(a, b Instance) int {
 		return cmp.Or(
-			cmp.Compare(boolToInt(b.Cordoned), boolToInt(a.Cordoned)),
-			cmp.Compare(boolToInt(a.Blocked), boolToInt(b.Blocked)),
-			cmp.Compare(boolToInt(a.Detached), boolToInt(b.Detached)),
-			cmp.Compare(boolToInt(a.isValidated()), boolToInt(b.isValidated())),
-			cmp.Compare(boolToInt(b.HasFailingPod), boolToInt(a.HasFailingPod)),
-			cmp.Compare(a.Targets, b.Targets),
+			compareUsefulness(a, b),
 			cmp.Compare(oldPerZone[b.Zone], oldPerZone[a.Zone]),
 			cmp.Compare(s.perZone[a.Zone], s.perZone[b.Zone]),
 			a.Launched.Compare(b.Launched),
 			cmp.Compare(a.ID, b.ID),
 		)
 	})
+}
+
+// compareUsefulness sorts the instances that serve least first, and those whose drain is blocked last.
+func compareUsefulness(a, b Instance) int {
+	return cmp.Or(
+		cmp.Compare(boolToInt(b.Cordoned), boolToInt(a.Cordoned)),
+		cmp.Compare(boolToInt(a.Blocked), boolToInt(b.Blocked)),
+		cmp.Compare(boolToInt(a.Detached), boolToInt(b.Detached)),
+		cmp.Compare(boolToInt(a.isValidated()), boolToInt(b.isValidated())),
+		cmp.Compare(boolToInt(b.HasFailingPod), boolToInt(a.HasFailingPod)),
+		cmp.Compare(a.Targets, b.Targets),
+	)
 }
 
 func boolToInt(b bool) int {

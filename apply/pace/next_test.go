@@ -434,6 +434,18 @@ func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 			want: Batch{Start: []string{"b1"}},
 		},
 		{
+			name:      "the next comes from the largest zone, although one of its instances stays",
+			group:     one,
+			instances: []Instance{old("a1"), old("b1"), old("c1"), fresh("c2")},
+			want:      Batch{Start: []string{"c1"}},
+		},
+		{
+			name:      "a batch is spread over the zones",
+			group:     Group{Desired: 6, Settings: maxSurge(3)},
+			instances: []Instance{old("a1"), old("a2"), old("b1"), old("b2"), old("c1"), fresh("c2")},
+			want:      Batch{Start: []string{"a1", "b1", "c1"}},
+		},
+		{
 			name:      "a group without surplus instances is done",
 			group:     one,
 			instances: []Instance{fresh("c1")},

@@ -16,16 +16,30 @@ func Retire(group Group) (batch Batch) {
 		if inst.Draining {
 			batch.Continue = append(batch.Continue, inst.ID)
 			free -= boolToInt(!inst.Empty)
+			state.perZone[inst.Zone] -= boolToInt(inst.isMember())
 		}
+	}
+
+	// Each instance leaves the zone that is then the largest. A pause or a correction can end a scale-down at any size, and with zones
+	// of 0, 1 and 2 instances, Auto Scaling would terminate a node without a drain.
+	waiting := slices.DeleteFunc(state.old, func(inst Instance) bool { return inst.Draining })
+	zoneSize := map[string]int{}
+	for _, inst := range waiting {
+		zoneSize[inst.ID] = state.perZone[inst.Zone]
+		state.perZone[inst.Zone] -= boolToInt(inst.isMember())
 	}
 
 	// A cordoned node need not go first here, because the group does not count on any of these. Its drain might wait for ever for the
 	// budget that a crashing pod on another has used up.
-	slices.SortStableFunc(state.old, func(a, b Instance) int {
-		return cmp.Compare(boolToInt(b.HasFailingPod && !b.Blocked), boolToInt(a.HasFailingPod && !a.Blocked))
+	slices.SortStableFunc(waiting, func(a, b Instance) int {
+		return cmp.Or(
+			cmp.Compare(boolToInt(b.HasFailingPod && !b.Blocked), boolToInt(a.HasFailingPod && !a.Blocked)),
+			compareUsefulness(a, b),
+			cmp.Compare(zoneSize[b.ID], zoneSize[a.ID]),
+		)
 	})
-	for _, inst := range state.old {
-		if !inst.Draining && len(batch.Start) < free {
+	for _, inst := range waiting {
+		if len(batch.Start) < free {
 			batch.Start = append(batch.Start, inst.ID)
 		}
 	}

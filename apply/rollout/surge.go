@@ -39,8 +39,12 @@ func SettleSurge(in input.Cluster, group topology.AutoScalingGroup) (decision ac
 
 	isRaised := in.CountSurge(ref) > 0
 	hasExtra := len(members) > in.Facts.Desired[ref] || len(in.Proposed.Plan.Change(ref).Surplus()) > 0
+
+	// If kops ends a surge in a pause, it can leave zones of 2, 0 and 1 instances. The rest of the rollout balances them.
+	isUnbalanced := len(protected) > 0 && NeedsSurge(in, ref) && hasUnbalancedZones(group, members)
+
 	switch {
-	case isRaised, hasExtra && len(protected) > 0:
+	case isRaised, isUnbalanced, hasExtra && len(protected) > 0:
 		decision = Protect(in, ref)
 	case len(protected) > 0:
 		decision = action.Do(action.Unprotect{Group: group.Name, Instances: protected})
@@ -56,6 +60,18 @@ func SettleSurge(in input.Cluster, group topology.AutoScalingGroup) (decision ac
 		decision = decision.Then(action.Do(action.Unmark{Group: group.Name, Keys: []string{topology.TagSurge}}))
 	}
 	return decision
+}
+
+// hasUnbalancedZones reports whether one zone has two more members than another, so that Auto Scaling would terminate one of them.
+func hasUnbalancedZones(group topology.AutoScalingGroup, members []topology.Instance) bool {
+	perZone := map[string]int{}
+	for _, instance := range members {
+		perZone[instance.Zone]++
+	}
+
+	return slices.ContainsFunc(members, func(instance topology.Instance) bool {
+		return slices.ContainsFunc(group.Zones, func(zone string) bool { return perZone[instance.Zone] >= perZone[zone]+2 })
+	})
 }
 
 // NeedsSurge reports whether a group has instances that a rollout or a rollback is yet to replace. While a commit waits, its rollout

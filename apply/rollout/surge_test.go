@@ -17,10 +17,11 @@ import (
 func TestSettleSurgeGivesBackWhatIsNoLongerNeeded(t *testing.T) {
 	template := topology.LaunchTemplate{Name: "nodes"}
 	group := topology.AutoScalingGroup{Name: "nodes", Min: 2, Max: 2, LaunchTemplate: template.Ref(), Template: "good", Follows: "3"}
+	group.Zones = []string{"a", "b"}
 	ref := group.Ref()
 
 	plain := func(id string) topology.Instance {
-		return topology.Instance{ID: id, Group: ref, State: "running", Lifecycle: "InService", Template: "good", TemplateVersion: "1"}
+		return topology.Instance{ID: id, Group: ref, Zone: id[:1], State: "running", Lifecycle: "InService", Template: "good", TemplateVersion: "1"}
 	}
 	changed := func(id string, change func(*topology.Instance)) topology.Instance {
 		instance := plain(id)
@@ -115,6 +116,12 @@ func TestSettleSurgeGivesBackWhatIsNoLongerNeeded(t *testing.T) {
 			name:      "an extra instance is not Quorate's business if it has protected none",
 			desired:   2,
 			instances: []topology.Instance{plain("a"), plain("b"), plain("c")},
+		},
+		{
+			name:      "it also stays while the zones are unbalanced, and the rollout is not done",
+			desired:   2,
+			instances: []topology.Instance{borrowed("a1"), borrowed("a2")},
+			old:       []diff.OldInstance{{Instance: plain("a1")}},
 		},
 		{
 			name:      "a scale-down keeps the protection",

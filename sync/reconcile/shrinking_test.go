@@ -149,3 +149,48 @@ func TestAGroupThatIsRemovedInTheMiddleOfItsRollLeavesNoInstance(t *testing.T) {
 		}
 	})
 }
+
+func TestAnInterruptedScaleDownCostsNoOtherWorker(t *testing.T) {
+	t.Parallel()
+	withSize := func(size string) string {
+		return strings.Replace(sixWorkers, sixNodes, "minSize: "+size+"\n  maxSize: "+size+"\n", 1)
+	}
+
+	for name, c := range map[string]struct {
+		// interruption is committed when three of the six workers are left, and last ten minutes after that.
+		interruption, last string
+		// isUnbalanced cordons both workers of a zone, which then go first.
+		isUnbalanced bool
+		want         int
+	}{
+		"the size was a typo":                        {interruption: withSize("3"), last: withSize("3"), want: 3},
+		"it is paused":                               {interruption: annotateCluster(withSize("1"), "paused", "lunch"), last: withSize("1"), want: 1},
+		"it is paused while a zone has no instances": {interruption: annotateCluster(withSize("1"), "paused", "lunch"), last: withSize("1"), isUnbalanced: true, want: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, sixWorkers)
+				for _, instance := range n.group(workers).Instances {
+					if c.isUnbalanced && aws.ToString(instance.AvailabilityZone) == "us-east-1a" {
+						n.cordon(aws.ToString(instance.InstanceId))
+					}
+				}
+
+				n.commitManifest(withSize("1"), "one worker")
+				n.until("three are left", time.Hour, func() bool { return *n.group(workers).DesiredCapacity <= 3 })
+				n.commitManifest(c.interruption, "the interruption")
+				n.reconcileForMinutes(10)
+				n.commitManifest(c.last, "the last commit")
+				n.until("the group has its size", 30*time.Minute, n.isConverged)
+
+				if attached, _ := n.countWorkers(); attached != c.want {
+					t.Errorf("the group has %d workers, want %d", attached, c.want)
+				}
+				if causes := n.terminationsByAWS(); len(causes) > 0 && !c.isUnbalanced {
+					t.Errorf("Auto Scaling has terminated workers: %q", causes)
+				}
+			})
+		})
+	}
+}
