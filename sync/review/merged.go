@@ -49,8 +49,9 @@ type mergedComment struct {
 // mergedHeading separates the plan from what is added after the merge. No line of a plan begins with a comment of HTML.
 const mergedHeading = "\n<!-- merged -->\n#### After the merge\n\n"
 
-// followMerged updates the comments of merged pull requests.
-func (p *progressCommenter) followMerged(ctx context.Context) {
+// followMerged updates the comments of merged pull requests. It leaves those for later that are still being reviewed, because the plan
+// would overwrite what it adds.
+func (p *progressCommenter) followMerged(ctx context.Context, isBeingReviewed func(number int) bool) {
 	tracker := p.cfg.Rollouts.Tracker
 	if tracker == nil {
 		return
@@ -67,15 +68,15 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 	maps.DeleteFunc(p.written, func(number int, _ mergedComment) bool { return !slices.Contains(numbers, number) })
 
 	for _, number := range numbers {
-		err := p.updateProgress(ctx, number, all)
-		if err == nil {
+		if isBeingReviewed(number) {
+			delete(p.written, number)
+		} else if err := p.updateProgress(ctx, number, all); err == nil {
 			continue
+		} else if ctx.Err() == nil {
+			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
 		}
 
 		due = slices.DeleteFunc(due, func(r rollouts.Record) bool { return slices.Contains(listPullRequests(r), number) })
-		if ctx.Err() == nil {
-			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
-		}
 	}
 
 	for _, shown := range due {

@@ -62,12 +62,12 @@ func TestTheCommentKeepsThePlanAndAddsTheStatusAndThenTheResult(t *testing.T) {
 	s := serviceWithRollouts(t, h, record)
 
 	for range 3 {
-		s.followMerged(t.Context())
+		s.followMerged(t.Context(), func(int) bool { return false })
 	}
 	s.cfg.Rollouts.Tracker.Modify(record, func(r *rollouts.Record) { r.State, r.Ended = rollouts.Succeeded, time.Now() })
 	for range 3 {
 		clear(s.written) // as after a restart
-		s.followMerged(t.Context())
+		s.followMerged(t.Context(), func(int) bool { return false })
 	}
 
 	if len(h.written) != 2 {

@@ -150,7 +150,7 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 		s.pipelines.followPipelines(ctx, open)
 		groupsErr := s.syncMergeGroups(ctx, open)
 		s.enqueueChangedPulls(ctx, open)
-		s.progress.followMerged(ctx)
+		s.progress.followMerged(ctx, func(number int) bool { return s.deferPoll(number) || open[number].Number != 0 })
 		s.reportHealth(ctx, groupsErr)
 		return false
 	}
