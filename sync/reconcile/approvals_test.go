@@ -3,7 +3,6 @@
 package reconcile_test
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -15,8 +14,6 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/sketchtest"
-	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
@@ -49,8 +46,7 @@ var ordinaryEdits = []ordinaryEdit{
 	{name: "SSH", anchor: "- 10.0.0.0/8", values: [2]string{"- 10.1.0.0/16", "- 0.0.0.0/0"}},
 	afterLine("a cost tag", "  channel: stable\n", "cloudLabels: {team: shop}", "cloudLabels: {team: search}"),
 	afterLine("a policy", "  cloudProvider: aws\n", policyFor("s3:GetObject"), policyFor("iam:*")),
-	afterLine("the API server", "  networkCIDR: 172.20.0.0/16\n", "kubeAPIServer: {eventTTL: 2h0m0s}", "kubeAPIServer: {eventTTL: 3h0m0s}"),
-	afterLine("the kubelet", "  role: Node\n", "kubelet: {maxPods: 50}", "kubelet: {maxPods: 60}"),
+	afterLine("the metadata service", "  role: Node\n", "instanceMetadata: {httpTokens: optional}", "instanceMetadata: {httpPutResponseHopLimit: 3}"),
 	afterLine("a label", "instancegroup: nodes\n", "  team: shop", "  team: search"),
 }
 
@@ -161,19 +157,12 @@ func wantAllRisks(t *testing.T, when string, plans, others []diff.Plan) {
 	}
 }
 
-// newScenarioWithBootFiles is like [newScenario], with all that kops renders.
+// newScenarioWithBootFiles is like [newScenario], with [plainKops].
 func newScenarioWithBootFiles(t *testing.T, manifest string) *scenario {
 	t.Helper()
-	sim := newSimWithCluster(t, manifest)
+	sim := newSim(t)
 	n := &scenario{operator: newOperator(t, sim), sim: sim, process: &serviceProcess{region: sim.region}}
-
 	n.process.usePlainKops(t, "us-east-1")
-	builder := n.process.kops.(bootfiles.TopologyBuilder)
-	builder.Renderer = sketchtest.New(t)
-	builder.Account = func(context.Context) (bootfiles.Account, error) {
-		return bootfiles.Account{ID: bootfiles.PlaceholderAccount, Partition: "aws"}, nil
-	}
-	n.process.kops = builder
 
 	n.commitManifest(manifest, firstCommit)
 	n.until("the cluster is built", 3*time.Hour, n.isConverged)

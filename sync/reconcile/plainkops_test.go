@@ -27,7 +27,7 @@ var (
 type plainKops struct{ bootfiles.Renderer }
 
 func (k plainKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
-	boots := !r.Sketch
+	boots := !r.Sketch || r.WithFiles
 	r = rendering.Request{Sketch: true, Manifests: r.Manifests, StateStore: r.StateStore, Account: r.Account, HostedZone: r.HostedZone}
 	made, err := k.Renderer.Render(ctx, version, r)
 	if !boots || err != nil {
