@@ -163,8 +163,8 @@ func TestAnInterruptedScaleDownCostsNoOtherWorker(t *testing.T) {
 		isUnbalanced bool
 		want         int
 	}{
-		"the size was a typo":                        {interruption: withSize("3"), last: withSize("3"), want: 3},
-		"it is paused":                               {interruption: annotateCluster(withSize("1"), "paused", "lunch"), last: withSize("1"), want: 1},
+		"the size was a typo": {interruption: withSize("3"), last: withSize("3"), want: 3},
+		"it is paused":        {interruption: annotateCluster(withSize("1"), "paused", "lunch"), last: withSize("1"), want: 1},
 		"it is paused while a zone has no instances": {interruption: annotateCluster(withSize("1"), "paused", "lunch"), last: withSize("1"), isUnbalanced: true, want: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
