@@ -153,7 +153,8 @@ func classifyGroup(name string, have, want parsedManifests, existing []parsedMan
 func (p *Plan) ClassifyCorrections(drifted []topology.Ref) {
 	for _, change := range p.Changes {
 		category, controlsAccess := correctionCategories[change.Ref.Kind]
-		if !controlsAccess || !slices.Contains(drifted, change.Ref) || change.Want == nil || change.ChangesOnlyTags() {
+		mayWidenAccess := controlsAccess && change.Want != nil && !change.ChangesOnlyTags()
+		if !mayWidenAccess || !slices.Contains(drifted, change.Ref) {
 			continue
 		}
 

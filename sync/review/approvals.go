@@ -34,7 +34,7 @@ func (s *Service) showAndJudge(ctx context.Context, res reviewResult) (_ verdict
 
 	pull := s.newReviewedPull(res.pr, res.impact.difference, reviews)
 	if reviewsErr == nil && commentErr == nil {
-		pull.shown = pull.shown.show(subjects, reviews)
+		pull.shown = pull.shown.withSubjects(subjects, reviews)
 	}
 
 	judged := s.judge(ctx, res, []reviewedPull{pull})

@@ -205,7 +205,7 @@ func TestAnApprovalIsOfOneDifference(t *testing.T) {
 func TestTheRecordOfEarlierHeadsIsBounded(t *testing.T) {
 	var plan shownPlan
 	for i := range 2 * maxEarlierHeads {
-		plan = plan.follow(host.PullRequest{Head: fmt.Sprint(i), Base: "main"}, "files")
+		plan = plan.carryOver(host.PullRequest{Head: fmt.Sprint(i), Base: "main"}, "files")
 	}
 	if got := len(plan.EarlierHeads); got != maxEarlierHeads {
 		t.Errorf("got %d earlier heads, want %d", got, maxEarlierHeads)

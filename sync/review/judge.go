@@ -43,7 +43,7 @@ type reviewedPull struct {
 
 // newReviewedPull adds what was shown to the reviews of a pull request. difference is the digest of what its merge changes.
 func (s *Service) newReviewedPull(pr host.PullRequest, difference string, reviews []host.Review) reviewedPull {
-	return reviewedPull{pr: pr, reviews: reviews, shown: s.cfg.Shown.find(pr.Number).follow(pr, difference)}
+	return reviewedPull{pr: pr, reviews: reviews, shown: s.cfg.Shown.find(pr.Number).carryOver(pr, difference)}
 }
 
 // unknownVerdict returns the verdict for a commit whose approvals could not be read.

@@ -67,19 +67,26 @@ func (p *progressCommenter) followMerged(ctx context.Context, isBeingReviewed fu
 	numbers := listPullRequests(due...)
 	maps.DeleteFunc(p.written, func(number int, _ mergedComment) bool { return !slices.Contains(numbers, number) })
 
+	isBehind := map[int]bool{}
 	for _, number := range numbers {
 		if isBeingReviewed(number) {
 			delete(p.written, number)
-		} else if err := p.updateProgress(ctx, number, all); err == nil {
+			isBehind[number] = true
 			continue
-		} else if ctx.Err() == nil {
-			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
 		}
 
-		due = slices.DeleteFunc(due, func(r rollouts.Record) bool { return slices.Contains(listPullRequests(r), number) })
+		err := p.updateProgress(ctx, number, all)
+		isBehind[number] = err != nil
+		if err != nil && ctx.Err() == nil {
+			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
+		}
 	}
 
 	for _, shown := range due {
+		if slices.ContainsFunc(listPullRequests(shown), func(number int) bool { return isBehind[number] }) {
+			continue
+		}
+
 		tracker.Modify(shown, func(r *rollouts.Record) {
 			// The rollout may have been resumed, or have ended, since it was read.
 			r.Published.Comment = shown.Published.Origin && !shown.IsOpen() && r.Ended.Equal(shown.Ended)

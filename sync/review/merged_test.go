@@ -54,6 +54,24 @@ func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) 
 	}}}
 }
 
+func TestTheResultWaitsForAReviewThatWouldOverwriteIt(t *testing.T) {
+	h := &commentHost{}
+	record := rollouts.Record{ID: "1", Cluster: "a.example.com", State: rollouts.Succeeded, Ended: time.Now()}
+	record.Commits = []changelog.Commit{{Hash: "a", PullRequest: changelog.PullRequest{Number: 7}}}
+	record.Published.Origin = true
+	s := serviceWithRollouts(t, h, record)
+
+	s.followMerged(t.Context(), func(int) bool { return true })
+	if len(h.written) != 0 {
+		t.Fatalf("the comment was written during the review: %q", h.written)
+	}
+
+	s.followMerged(t.Context(), func(int) bool { return false })
+	if len(h.written) != 1 {
+		t.Fatalf("the comment was written %d times after the review, want once", len(h.written))
+	}
+}
+
 func TestTheCommentKeepsThePlanAndAddsTheStatusAndThenTheResult(t *testing.T) {
 	h := &commentHost{}
 	record := rollouts.Record{ID: "1", Cluster: "a.example.com", State: rollouts.InProgress}

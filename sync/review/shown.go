@@ -60,8 +60,8 @@ func OpenShownPlans(doc *state.Document) (*ShownPlans, error) {
 	return s, nil
 }
 
-// follow returns what still holds of a record, now that the pull request is pr and its merge makes that difference.
-func (p shownPlan) follow(pr host.PullRequest, difference string) shownPlan {
+// carryOver returns what still holds of a record, now that the pull request is pr and its merge makes that difference.
+func (p shownPlan) carryOver(pr host.PullRequest, difference string) shownPlan {
 	if p.Base != pr.Base || p.Difference != difference {
 		return shownPlan{Head: pr.Head, Base: pr.Base, Difference: difference}
 	}
@@ -74,8 +74,8 @@ func (p shownPlan) follow(pr host.PullRequest, difference string) shownPlan {
 	return p
 }
 
-// show returns the record for a comment that has exactly these subjects. reviews must have been read before it was written.
-func (p shownPlan) show(subjects []rules.Subject, reviews []host.Review) shownPlan {
+// withSubjects returns the record for a comment that has exactly these subjects. reviews must have been read before it was written.
+func (p shownPlan) withSubjects(subjects []rules.Subject, reviews []host.Review) shownPlan {
 	current := priorReviews{}
 	for _, review := range reviews {
 		current[review.Author] = review.At

@@ -12,8 +12,8 @@ import (
 // credential supplies the token for each request.
 type credential interface {
 	token(ctx context.Context) (string, error)
-	// drop forgets a token that the host has refused.
-	drop()
+	// invalidate forgets a token that the host has refused.
+	invalidate()
 }
 
 // maxSecretFile bounds what is read of a file with a credential in it.
@@ -73,7 +73,7 @@ type tokenFile string
 
 func (t tokenFile) token(context.Context) (string, error) { return ReadSecret(string(t)) }
 
-func (tokenFile) drop() {}
+func (tokenFile) invalidate() {}
 
 // A Login supplies the host's credentials for Git over HTTPS.
 type Login struct {
@@ -104,5 +104,5 @@ func GitLogin(cfg Config) (Login, error) {
 		token, err := cred.token(ctx)
 		return addr.provider.info().gitUser, token, err
 	}
-	return Login{Get: get, Drop: cred.drop}, nil
+	return Login{Get: get, Drop: cred.invalidate}, nil
 }

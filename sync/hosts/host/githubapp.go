@@ -65,8 +65,8 @@ func (i *installation) token(ctx context.Context) (string, error) {
 	return token, err
 }
 
-// drop makes the next request ask for a new token. GitHub can revoke one before its hour is over.
-func (i *installation) drop() {
+// invalidate makes the next request ask for a new token. GitHub can revoke one before its hour is over.
+func (i *installation) invalidate() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.key = ""

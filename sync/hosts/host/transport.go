@@ -144,7 +144,7 @@ func (t *apiTransport) handleErrorResponse(req *http.Request, resp *http.Respons
 	}
 	apiErr.Class = classifyStatus(resp.StatusCode)
 	if resp.StatusCode == http.StatusUnauthorized && t.cred != nil {
-		t.cred.drop()
+		t.cred.invalidate()
 	}
 
 	// GitLab redirects the reads of a moved project, but refuses writes without naming the new path (find_project! in its API).

@@ -325,4 +325,4 @@ func TestTokenIsReloadedWhenItsFileChanges(t *testing.T) {
 	}
 }
 
-func (staticToken) drop() {}
+func (staticToken) invalidate() {}
