@@ -91,7 +91,7 @@ func TestAStrangersUploadIsNotRead(t *testing.T) {
 
 	const size = 10 * maxFormBytes
 	body := strings.NewReader("--b\r\nContent-Disposition: form-data; name=\"f\"; filename=\"f\"\r\n\r\n" + strings.Repeat("x", size))
-	request := httptest.NewRequest(http.MethodPost, "http://localhost/signin", body)
+	request := httptest.NewRequest(http.MethodGet, "http://localhost/signin", body)
 	request.Header.Set("Content-Type", "multipart/form-data; boundary=b")
 	handler.ServeHTTP(httptest.NewRecorder(), request)
 
