@@ -274,18 +274,25 @@ func (h *giteaHost) userRole(ctx context.Context, user string) (Role, error) {
 	if result == nil {
 		return None, nil
 	}
-	if role := giteaRoles[result.Permission]; role != Read {
+
+	role := giteaRoles[result.Permission]
+	if role >= Write {
 		return role, nil
 	}
-	return h.readTeamRole(ctx, user)
+
+	teamRole, err := h.readTeamRole(ctx, user)
+	if err != nil {
+		return None, err
+	}
+	return max(role, teamRole), nil
 }
 
-// readTeamRole returns Write if one of the user's teams may write the repository's code, and otherwise Read. Since version 1.24, Gitea
-// reports a member of an ordinary team as a reader, because such a team has a permission for each unit and none for the whole.
+// readTeamRole returns Write if one of the user's teams may write the repository's code, and otherwise None. An ordinary team has a
+// permission for each unit and none for the whole. So since version 1.24, Gitea reports "read" or "none" for its members.
 func (h *giteaHost) readTeamRole(ctx context.Context, user string) (Role, error) {
 	teams, _, err := h.newClient(ctx).GetRepoTeams(h.owner, h.name)
 	if errors.Is(err, ErrRejected) {
-		return Read, nil // a user owns the repository
+		return None, nil // a user owns the repository
 	}
 	if err != nil {
 		return None, err
@@ -305,7 +312,7 @@ func (h *giteaHost) readTeamRole(ctx context.Context, user string) (Role, error)
 			return None, err
 		}
 	}
-	return Read, nil
+	return None, nil
 }
 
 var giteaRoles = map[gitea.AccessMode]Role{
