@@ -20,7 +20,7 @@ type KubernetesAPI interface {
 	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
 	Replicas(ctx context.Context) (map[string]int, error)
 	LocalServices(ctx context.Context) ([]kube.Service, error)
-	InstalledAddons(ctx context.Context) (map[string]string, error)
+	InstalledAddons(ctx context.Context) (map[string]string, time.Time, error)
 }
 
 // A NodeLister lists the Kubernetes nodes by EC2 instance ID.
@@ -71,9 +71,10 @@ type Kubernetes struct {
 	LocalServices    []kube.Service
 	LocalServicesErr error
 
-	// Addons has the manifest hashes of the addons that kops has installed, by name.
-	Addons    map[string]string
-	AddonsErr error
+	// Addons has the manifest hashes of the addons that kops has installed, by name. None was updated after AddonsUpdatedAt.
+	Addons          map[string]string
+	AddonsUpdatedAt time.Time
+	AddonsErr       error
 }
 
 // ListNodes lists the nodes. api is nil without credentials.
@@ -130,7 +131,7 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 		seen.Replicas, seen.Err = o.Kubernetes.Replicas(ctx)
 	}
 	if req.Addons {
-		seen.Addons, seen.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
+		seen.Addons, seen.AddonsUpdatedAt, seen.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
 	}
 	return seen
 }

@@ -98,6 +98,8 @@ func (e *executor) changeResource(ctx context.Context, a action.Action) error {
 		return wrap(resources.Retag(ctx, a.IDs, a.Tags), "change the tags of %s", printable.JoinFirst(a.IDs, 1, ", "))
 	case action.LabelNode:
 		return e.cfg.Kubernetes.SetLabels(ctx, a.Node, a.Labels.Set, a.Labels.Remove)
+	case action.EvictPod:
+		return e.cfg.Kubernetes.Evict(ctx, a.Pod)
 	case action.CreateVolume:
 		return wrap(resources.CreateVolume(ctx, a.Volume, a.Token), "create %s", a.Volume.Ref())
 	case action.RetireVolume:

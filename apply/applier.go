@@ -35,6 +35,7 @@ type Kubernetes interface {
 	actual.KubernetesAPI
 	node.Kubernetes
 	SetLabels(ctx context.Context, node string, set map[string]string, remove []string) error
+	Evict(ctx context.Context, pod string) error
 }
 
 // RestoreFinisher compares the restored etcd main with a sample of its backup, and deletes the entries of API servers that are

@@ -2,11 +2,13 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -204,6 +206,7 @@ func (e *executor) summarizeForBackstops(report Report) backstop.Result {
 	}
 
 	for _, out := range report.Outcomes {
+		result.Refusal = condition.First(result.Refusal, explainRefusal(out.Err))
 		if !out.BlockedBy.IsZero() {
 			continue
 		}
@@ -216,9 +219,18 @@ func (e *executor) summarizeForBackstops(report Report) backstop.Result {
 	}
 
 	for _, repair := range report.Repairs {
+		result.Refusal = condition.First(result.Refusal, explainRefusal(repair.Err))
 		if repair.Acted && repair.Verb != action.VerbRecordUnhealthy {
 			result.Repaired = append(result.Repaired, repair.Instance)
 		}
 	}
 	return result
+}
+
+// explainRefusal returns the reason of a [node.RefusedError], or zero for any other error.
+func explainRefusal(err error) condition.Condition {
+	if refused, isRefused := errors.AsType[node.RefusedError](err); isRefused {
+		return ReasonOf(refused)
+	}
+	return condition.Condition{}
 }

@@ -50,7 +50,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 	report = e.withHalts(report)
 
 	if applied && report.State() == Done && rollout.MayReleasePermissions(e.in.Cluster) {
-		cleanup := condition.Of(condition.LeftToNext, "why", "the IAM permissions that only the old nodes needed can now be removed")
+		cleanup := condition.Of(condition.LeftToNext, "why", "the permissions that only the old nodes needed can now be removed")
 		report.NotReady = append(report.NotReady, cleanup)
 	}
 	if applied && report.State() == Done && diff.MayStopSparingNodes(e.in.Want, e.in.Kubernetes.Addons) {

@@ -253,10 +253,17 @@ func (e *executor) moveWorkers(ctx context.Context, workers []*node.Worker) erro
 		default:
 			err = e.remover.MoveWorkers(ctx, verb, due[verb])
 		}
-		if err != nil {
-			e.remover.KeepForWorkers(action.RemoveWorkers{}, workers, condition.Condition{})
+		if err == nil {
+			continue
+		}
+
+		e.remover.KeepForWorkers(action.RemoveWorkers{}, workers, condition.Condition{})
+		refused := node.AsRefused(err)
+		canServe := slices.DeleteFunc(slices.Clone(workers), func(w *node.Worker) bool { return w.Terminated || !w.Node.Ready })
+		if refused == nil || len(canServe) == 0 {
 			return err
 		}
+		return node.WithFailedReturn(refused, e.remover.MoveWorkers(ctx, node.Release, canServe))
 	}
 }
 

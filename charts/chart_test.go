@@ -222,11 +222,11 @@ func TestHelmReferencesCredentialsInSecrets(t *testing.T) {
 	}
 	c := singleObject[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.Containers[0]
 	for _, e := range c.Env {
-		if e.Name == "QUORATE_GIT_TOKEN" && (e.Value != "" || e.ValueFrom.SecretKeyRef.Name != "quorate-credentials" || e.ValueFrom.SecretKeyRef.Key != "git") {
-			t.Errorf("token variable = %+v, want a reference to the key git of the Secret quorate-credentials", e)
+		if e.ValueFrom != nil {
+			t.Errorf("the variable %s comes from a Secret, so a rotation would need a restart", e.Name)
 		}
 	}
-	for _, want := range []string{"--webhook-secret-file=/etc/quorate/credentials/webhook", "--host-app-key-file=/etc/quorate/credentials/app.pem", "--notify-file=/etc/quorate/notifications/people", "--public-url=https://quorate.example.com", "--trusted-keys-file=/etc/quorate/credentials/signers", "--poll=1m"} {
+	for _, want := range []string{"--git-token-file=/etc/quorate/credentials/git", "--webhook-secret-file=/etc/quorate/credentials/webhook", "--host-app-key-file=/etc/quorate/credentials/app.pem", "--notify-file=/etc/quorate/notifications/people", "--public-url=https://quorate.example.com", "--trusted-keys-file=/etc/quorate/credentials/signers", "--poll=1m"} {
 		if !slices.Contains(c.Args, want) {
 			t.Errorf("argument %s is missing from %v", want, c.Args)
 		}
@@ -307,7 +307,7 @@ func TestHelmAllowsOnlyRequiredEgress(t *testing.T) {
 	const metadata = "169.254.169.254:80 [fd00:ec2::254]:80"
 	for name, c := range map[string]struct{ values, allowed, blocked string }{
 		"by default": {
-			`{}`, "10.0.0.1:443 10.0.0.1:8443 10.0.0.1:4003 10.0.0.1:3994 169.254.170.23:80 [fd00:ec2::23]:80", metadata + " 10.0.0.1:80 10.0.0.1:3128",
+			`{}`, "10.0.0.1:443 10.0.0.1:8443 10.0.0.1:4003 10.0.0.1:3994 10.0.0.1:465 10.0.0.1:587 10.0.0.1:25 10.0.0.1:9090 169.254.170.23:80 [fd00:ec2::23]:80", metadata + " 10.0.0.1:80 10.0.0.1:3128",
 		},
 		"proxies in env": {
 			`{"env": [{"name": "https_proxy", "value": "http://ada:99@[fd00::1]:3128/"}, {"name": "HTTP_PROXY", "value": "proxy"}, {"name": "NO_PROXY", "value": "a:81"}]}`,
@@ -358,7 +358,7 @@ func TestHelmRendersServiceMonitor(t *testing.T) {
 	}
 	labels, _, _ := unstructured.NestedStringMap(all[i].Object, "spec", "selector", "matchLabels")
 	ends, _, _ := unstructured.NestedSlice(all[i].Object, "spec", "endpoints")
-	want := map[string]any{"port": "web", "path": "/metrics", "interval": "30s"}
+	want := map[string]any{"port": "web", "path": "/metrics", "interval": "30s", "honorLabels": true}
 	if d := cmp.Diff([]any{want}, ends); d != "" || all[i].GetLabels()["release"] != "prometheus" {
 		t.Errorf("ServiceMonitor endpoints (-want +got):\n%s\nlabels = %v, want release=prometheus", d, all[i].GetLabels())
 	}

@@ -82,16 +82,16 @@ func TestHelmGivesOnlyTheChosenCredentials(t *testing.T) {
 	want := map[string][]string{
 		"pod-identity": {noMetadata},
 		"web-identity": {noMetadata, "AWS_ROLE_ARN=arn:aws:iam::123456789012:role/quorate", "AWS_WEB_IDENTITY_TOKEN_FILE=" + tokenFile},
-		"access-key":   {noMetadata, "AWS_ACCESS_KEY_ID=quorate-aws/AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY=quorate-aws/AWS_SECRET_ACCESS_KEY"},
+		"access-key":   {noMetadata, "QUORATE_AWS_KEY_DIR=Secret quorate-aws"},
 	}
 
 	got := map[string][]string{}
 	for name, all := range renderCredentialRecipes(t) {
 		for _, e := range singleObject[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.Containers[0].Env {
-			if e.ValueFrom != nil {
-				e.Value = e.ValueFrom.SecretKeyRef.Name + "/" + e.ValueFrom.SecretKeyRef.Key
+			if mounts, secrets := podMounts(t, all); e.Name == "QUORATE_AWS_KEY_DIR" {
+				e.Value = "Secret " + secrets[mounts[e.Value]]
 			}
-			if strings.HasPrefix(e.Name, "AWS_") {
+			if strings.Contains(e.Name, "AWS_") {
 				got[name] = append(got[name], e.Name+"="+e.Value)
 			}
 		}

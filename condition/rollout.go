@@ -292,6 +292,18 @@ var (
 	})
 )
 
+// The code RoleNotAdmitted, and its message.
+var (
+	CodeRoleNotAdmitted = defineCode("RoleNotAdmitted", "kops-controller is being restarted, so that it admits the nodes of a new IAM role.")
+
+	RoleNotAdmitted = CodeRoleNotAdmitted.define("RoleNotAdmitted", message{
+		actor: Service,
+		text:  "kops-controller does not admit the group's new instance profile yet: {why}",
+		explanation: "kops-controller reads its list of IAM roles only when it starts. Quorate restarts it, one pod at a time, before a " +
+			"group launches a node with a new instance profile.",
+	})
+)
+
 // The code Relabeling, and its messages.
 var (
 	CodeRelabeling = defineCode("Relabeling", "Running nodes are getting new labels.")

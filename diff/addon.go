@@ -42,6 +42,23 @@ func parseChannelEntries(r topology.Resource) []channelEntry {
 	return channel.Spec.Addons
 }
 
+// editChannel returns want with an edited bootstrap channel. It also edits the copy that goes with Karpenter's addon.
+func editChannel(want topology.Topology, edit func(channel string) string) topology.Topology {
+	channel, _ := topology.Find[topology.StoreFile](want, channelRef)
+	channel.Content = edit(channel.Content)
+	want = want.Swap(channelRef, channel)
+
+	for _, file := range topology.Of[topology.StoreFile](want) {
+		i := slices.IndexFunc(file.With, func(other topology.BootFile) bool { return other.Path == topology.BootstrapChannel })
+		if i >= 0 {
+			file.With = slices.Clone(file.With)
+			file.With[i].Content = edit(file.With[i].Content)
+			want = want.Swap(file.Ref(), file)
+		}
+	}
+	return want
+}
+
 // AddonHashes returns the manifest hash of each addon in kube-system, by name. It is empty if the bootstrap channel is missing
 // or damaged.
 func AddonHashes(t topology.Topology) map[string]string {

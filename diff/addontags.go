@@ -56,13 +56,13 @@ func SpareNodes(want, have topology.Topology, installedHash string) topology.Top
 
 	if wanted.ManifestHash == stored.ManifestHash {
 		if isSpared && !isInstalled {
-			return withoutCiliumRoll(want)
+			return editChannel(want, dropCiliumRoll)
 		}
 		return want
 	}
 
 	if changesOnlyTags(want, have, stored.ManifestHash) {
-		return withoutCiliumRoll(want)
+		return editChannel(want, dropCiliumRoll)
 	}
 	return want
 }
@@ -186,23 +186,6 @@ func setENITags(value any, tags string) any {
 		}
 	}
 	return value
-}
-
-// withoutCiliumRoll returns want without Cilium's needsRollingUpdate, also in the copy of the channel that goes with Karpenter's addon.
-func withoutCiliumRoll(want topology.Topology) topology.Topology {
-	channel, _ := topology.Find[topology.StoreFile](want, channelRef)
-	channel.Content = dropCiliumRoll(channel.Content)
-	want = want.Swap(channelRef, channel)
-
-	for _, file := range topology.Of[topology.StoreFile](want) {
-		i := slices.IndexFunc(file.With, func(other topology.BootFile) bool { return other.Path == topology.BootstrapChannel })
-		if i >= 0 {
-			file.With = slices.Clone(file.With)
-			file.With[i].Content = dropCiliumRoll(file.With[i].Content)
-			want = want.Swap(file.Ref(), file)
-		}
-	}
-	return want
 }
 
 func dropCiliumRoll(channel string) string { return ciliumRollSetting.ReplaceAllString(channel, "$1") }

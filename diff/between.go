@@ -136,6 +136,7 @@ func (p Policy) maxParallelGroups() int {
 // and about instances that are not replaced now, or that will be at a scheduled time.
 func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	plan.noteLostPermissions()
+	plan.noteNewNodeRoles(p.want, have)
 	plan.noteMissingRollbacks()
 	p.warnOfMovedSubnets(plan, instances)
 	p.noteScheduledActions(plan)

@@ -86,6 +86,12 @@ bin/static:
 bin/terraform-aws:
 	$(call conda,$@,terraform-provider-aws=6.46.0)
 
+# One node with a real kubelet, for the chart. See hack/chart/node.sh.
+bin/node: hack/chart/programs.sh
+	rm -rf $@
+	$(call conda,$@/conda,kubernetes-{server$(comma)node$(comma)client}=1.34.3 etcd)
+	$< $@ || { rm -rf $@; exit 1; }
+
 # Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
 .PHONY: $(MACHINES)
 $(MACHINES): build $(addprefix $(MACHINES)/,nodeup debian containerd etcd-3.5/etcd etcd-3.6/etcd kubernetes-v1.33.4 kubernetes-v1.34.3)

@@ -209,8 +209,13 @@ soak_terraform() {
 			long_test -run='^TestKopsSlowScript$/terraform' ./cmd/quorate
 }
 
-# run make e2e-aws against the simulated region, also with Ctrl-C and with a step that fails
+# run make e2e-aws against the simulated region, also with Ctrl-C, a step that fails, and a role that lacks an action
 soak_e2e-aws() { long_test -run='^TestKopsSlowScript$/e2e-aws' ./cmd/quorate; }
+
+# as root, install the chart and the image of a release under a real kubelet, roll a cluster, and upgrade; needs micromamba
+soak_chart() {
+	make --no-print-directory bin/node dist/programs/linux/amd64 && go -C hack/image mod download && hack/chart/node.sh hack/chart/test.sh
+}
 
 # as root, all scenarios on whole clusters: SCENARIO=name[,name], ZONES=a, KEEP=1; see docs/development/testing.md
 soak_whole-cluster() {

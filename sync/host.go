@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"time"
@@ -53,8 +54,44 @@ func CheckTeams(ctx context.Context, r RepositoryConfig, book rules.Rules) ([]st
 }
 
 // PushTestNote pushes a note as the audit log would, but to refs/notes/quorate-doctor.
-func PushTestNote(ctx context.Context, r RepositoryConfig) (err error) {
+func PushTestNote(ctx context.Context, r RepositoryConfig) error {
 	const emptyTree = "4b825dc642cb6eb9a060e54bf8d69288fbee4904" // an object that every repository has
+	return withScratchMirror(r, func(repo *gitrepo.Repo) error {
+		timestamp := func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" }
+		return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, timestamp)
+	})
+}
+
+// A Head has the manifests and the rules of the commit that a service would apply.
+type Head struct {
+	gitrepo.Listing
+	// Rules is the content of quorate.yaml, or nil.
+	Rules []byte
+}
+
+// ReadHead fetches the repository into a scratch folder, and reads its head. It fails if the commit lacks a required signature.
+func ReadHead(ctx context.Context, r RepositoryConfig) (head Head, err error) {
+	err = withScratchMirror(r, func(repo *gitrepo.Repo) error {
+		commit, err := repo.Peek(ctx)
+		if err != nil {
+			return err
+		}
+		if _, err := (&checkout{RepositoryConfig: r, git: repo}).verifyCommit(commit); err != nil {
+			return err
+		}
+
+		head.Rules, err = repo.File(commit, rules.File)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		head.Listing, err = repo.Units(commit, normalizePath(r.Path))
+		return err
+	})
+	return head, err
+}
+
+// withScratchMirror calls use with an empty mirror of the repository, and deletes that afterwards.
+func withScratchMirror(r RepositoryConfig, use func(*gitrepo.Repo) error) (err error) {
 	if err := configureGitAuth(&r); err != nil {
 		return fmt.Errorf("choose the credentials for Git: %w", err)
 	}
@@ -69,9 +106,7 @@ func PushTestNote(ctx context.Context, r RepositoryConfig) (err error) {
 		return fmt.Errorf("open the repository: %w", err)
 	}
 	defer repo.Close()
-
-	timestamp := func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" }
-	return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, timestamp)
+	return use(repo)
 }
 
 // newStatusPoster returns the poster of commit statuses. It supports batches if statuses are Git notes. The APIs of Git hosts

@@ -8,48 +8,113 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/leader"
 )
 
 // awaitLeadership blocks until this service leads or the leader cannot be determined. It returns nil if ctx ends first.
 func (s *Service) awaitLeadership(ctx context.Context, repo *repository) *leader.Term {
-	// While Git is down, a standby keeps checking AWS for the clusters that it has read before.
+	return s.elector.Await(ctx, leader.Candidacy{
+		Source:    repo.checkout.sourceID(),
+		Locations: repo.findStateStores,
+		Check:     repo.selfCheck(repo.newClusterPoll()),
+		OnCheck:   s.judgeReadiness,
+	})
+}
+
+// newClusterPoll returns a function that reads the clusters of the head. While Git is down, it returns those that it has read before
+// beside the error. It is not safe for concurrent use.
+func (r *repository) newClusterPoll() func(context.Context) ([]desired.Cluster, error) {
 	var known []desired.Cluster
-	poll := func(ctx context.Context) ([]desired.Cluster, error) {
-		clusters, err := repo.checkout.trustedClusters(ctx)
+	return func(ctx context.Context) ([]desired.Cluster, error) {
+		clusters, err := r.checkout.trustedClusters(ctx)
 		if err != nil {
 			return known, err
 		}
 		known = clusters
 		return clusters, nil
 	}
-
-	return s.elector.Await(ctx, leader.Candidacy{
-		Source:    repo.checkout.sourceID(),
-		Locations: repo.findStateStores,
-		Check:     repo.selfCheck(poll),
-	})
 }
 
-// selfCheck returns a check of everything that a leader needs: the state directory, kops, the repository and AWS. poll contacts
-// the repository, and must return the known clusters even with an error.
+// The names in the results of [repository.selfCheck]. The last two are followed by the name of a cluster.
+const (
+	checkCache      = "the cache folder"
+	checkRepository = "the repository"
+	checkAWS        = "AWS for "
+	checkKops       = "kops for "
+)
+
+// selfCheck returns a check of everything that a leader needs: the state directory, the repository, and each cluster's AWS account and
+// kops. poll contacts the repository, and must return the known clusters even with an error.
 func (r *repository) selfCheck(poll func(context.Context) ([]desired.Cluster, error)) leader.Check {
 	s := r.service
 	return func(ctx context.Context) map[string]error {
 		results := map[string]error{}
 		testFile := filepath.Join(s.cfg.StateDir, "writable")
-		results["the state directory"] = durable.WriteCache(s.cfg.StateDir, testFile, []byte("ok\n"))
-		_, results["kops"] = s.access.Renderer()
+		results[checkCache] = durable.WriteCache(s.cfg.StateDir, testFile, []byte("ok\n"))
 
 		clusters, err := poll(ctx)
-		results["repository "+r.git.String()+" "+r.Git.DescribeRef()] = err
-		for cluster, err := range s.access.Probe(ctx, clusters) {
-			results["AWS for "+cluster] = err
+		results[checkRepository] = err
+
+		reached := s.access.Probe(ctx, clusters)
+		for _, cluster := range clusters {
+			results[checkAWS+cluster.Name] = reached[cluster.Name]
+			if reached[cluster.Name] == nil {
+				results[checkKops+cluster.Name] = s.access.CheckKops(ctx, cluster)
+			}
+		}
+
+		// Without kops, clusters that are written as templates cannot even be listed.
+		if err == nil && len(clusters) == 0 {
+			results[checkKops+"a new cluster"] = s.access.CheckKops(ctx, desired.Cluster{})
 		}
 		return results
+	}
+}
+
+// judgeReadiness makes this replica ready if it could lead. excused names the checks that fail whoever leads, so that one broken
+// cluster stops no upgrade. A replica must have read Git itself: during an outage, the leader's failure says nothing about its token.
+func (s *Service) judgeReadiness(results map[string]error, excused []string) {
+	if s.health.WasReady() {
+		return
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(results)) {
+		isOwn := name == checkCache || name == checkRepository
+		if results[name] != nil && (isOwn || !slices.Contains(excused, name)) {
+			s.log.Warn("this replica is not ready", "check", name, "error", awscall.Explain(results[name]))
+			s.health.SetUnready(name + " cannot be used; the log says why")
+			return
+		}
+	}
+	s.health.SetUnready("")
+}
+
+// awaitReadiness repeats the checks of a service that is no standby, until it is ready or ctx ends. It has no leader to compare with.
+// So it excuses the clusters that fail if another one works, because their fault is then hardly in its own settings.
+func (r *repository) awaitReadiness(ctx context.Context) {
+	check := r.selfCheck(r.newClusterPoll())
+	for pause := time.Second; !r.service.health.WasReady(); pause = min(2*pause, defaultHealthInterval) {
+		results := check(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+
+		var excused []string
+		for name, err := range results {
+			if strings.HasPrefix(name, checkKops) && err == nil {
+				excused = slices.Collect(maps.Keys(results))
+			}
+		}
+
+		r.service.judgeReadiness(results, excused)
+		if !r.service.health.WasReady() && !sleepUntil(ctx, time.Now().Add(pause)) {
+			return
+		}
 	}
 }
 

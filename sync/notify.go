@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -15,21 +16,13 @@ const notificationsDocument = "notifications.json"
 
 // startNotifier starts sending notifications. stop sends the remaining ones, and waits for the notifier to end.
 func (s *Service) startNotifier(ctx context.Context, repo *repository) (stop func(), err error) {
-	// No leader takes over the queue of a service that only monitors, so that one delivers it to the end.
-	routes := slices.Clone(s.routes)
-	if !s.elector.OnlyMonitors() {
-		for i, route := range routes {
-			routes[i].Receiver = leaderReceiver{Receiver: route.Receiver, elector: s.elector}
-		}
-	}
-
 	doc, err := repo.session.Open(notificationsDocument)
 	if err != nil {
 		return nil, err
 	}
 
 	cfg := notify.Config{
-		Routes:      routes,
+		Reread:      s.newRouteReader(),
 		Environment: repo.promotion.EnvironmentOf,
 		State:       doc,
 		OnResult:    s.metrics.RecordNotification,
@@ -51,28 +44,62 @@ func (s *Service) startNotifier(ctx context.Context, repo *repository) (stop fun
 	}, nil
 }
 
-// readRoutes reads the receivers of notifications from a file or the environment, and adds [Config.Receivers]. They have no flag,
-// because their addresses are secrets.
-func (s *Service) readRoutes() ([]notify.Route, error) {
-	source := "$QUORATE_NOTIFY"
-	text := os.Getenv("QUORATE_NOTIFY")
-	if s.cfg.NotifyFile != "" {
-		data, err := os.ReadFile(s.cfg.NotifyFile)
-		if err != nil {
-			return nil, fmt.Errorf("--notify-file: %w", err)
+// newRouteReader returns [notify.Config.Reread]. If the file becomes invalid, the last valid receivers stay.
+func (s *Service) newRouteReader() func() ([]notify.Route, bool) {
+	// No leader takes over the queue of a service that only monitors, so that one delivers it to the end.
+	stopsWhenDeposed := !s.elector.OnlyMonitors()
+
+	var last *string
+	return func() ([]notify.Route, bool) {
+		text, err := s.readRouteText()
+		if last != nil && text == *last {
+			return nil, false
 		}
-		source = s.cfg.NotifyFile
-		text = string(data)
+		last = &text
+
+		if err == nil {
+			err = s.setRoutes(text)
+		}
+		if err != nil {
+			s.log.Error("the receivers of notifications stay as they were", "error", err)
+		}
+
+		routes := slices.Clone(s.routes)
+		for i, route := range routes {
+			if stopsWhenDeposed {
+				routes[i].Receiver = leaderReceiver{Receiver: route.Receiver, elector: s.elector}
+			}
+		}
+		return routes, true
+	}
+}
+
+// readRouteText reads the receivers of notifications from a file or the environment. They have no flag, because their addresses are
+// secrets.
+func (s *Service) readRouteText() (string, error) {
+	if s.cfg.NotifyFile == "" {
+		return os.Getenv("QUORATE_NOTIFY"), nil
 	}
 
-	routes, err := notify.ParseRoutes(source, text)
+	data, err := os.ReadFile(s.cfg.NotifyFile)
 	if err != nil {
-		return nil, err
+		return "", fmt.Errorf("--notify-file: %w", err)
 	}
+	return string(data), nil
+}
+
+// setRoutes sets s.routes to the receivers in text, followed by [Config.Receivers].
+func (s *Service) setRoutes(text string) error {
+	routes, err := notify.ParseRoutes(cmp.Or(s.cfg.NotifyFile, "$QUORATE_NOTIFY"), text)
+	if err != nil {
+		return err
+	}
+
 	for _, receiver := range s.cfg.Receivers {
 		routes = append(routes, notify.Route{Receiver: receiver})
 	}
-	return routes, nil
+	s.routes = routes
+	return nil
 }
 
 // onVerdict publishes what is wrong with the head, and checks the receivers' environments against its rules.

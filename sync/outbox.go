@@ -21,6 +21,8 @@ type outbox struct {
 	batches  *batch.Window
 	spool    *commitstatus.Spool
 	auditLog *audit.Log
+	// correct queues the statuses again that someone else has replaced.
+	correct func(context.Context)
 }
 
 // flushOutputs pushes the queued audit records and commit statuses each time that a batch of them is due, until ctx ends. Once
@@ -28,6 +30,7 @@ type outbox struct {
 func (o *outbox) flushOutputs(ctx context.Context) {
 	tick := time.Tick(cmp.Or(o.service.cfg.Schedule.Poll, defaultFlushInterval))
 	for ctx.Err() == nil {
+		watchdog.Do(ctx, "commit statuses", o.correct)
 		watchdog.Do(ctx, "commit statuses", o.flushStatuses)
 		select {
 		case <-tick:
@@ -70,5 +73,23 @@ func (o *outbox) flushStatuses(ctx context.Context) {
 	}
 	if err != nil {
 		o.service.log.Warn("cannot post a commit status; giving up on it", "error", err)
+	}
+}
+
+// correctStatuses compares the statuses that the Git host shows with the leader's own, once after each drift check. The queue posts only
+// changes, so a status that a forgotten service has replaced would otherwise stay for good.
+func (r *repository) correctStatuses(ctx context.Context) {
+	commit := r.checkedCommit.Swap(nil)
+	if commit == nil || *commit == "" || !r.service.holdsLeaderLease() {
+		return
+	}
+
+	shown, err := r.host.States(ctx, *commit)
+	if err != nil {
+		r.log.Debug("cannot compare the commit statuses with those of the Git host", "error", err)
+		return
+	}
+	for _, name := range r.spool.Correct(*commit, shown) {
+		r.log.Warn("someone else has replaced a commit status; posting it again", "commit", shortHash(*commit), "context", name)
 	}
 }

@@ -65,22 +65,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
 	}
-
-	s.recordObservation(ctx, cluster.Name, result)
 	return result
-}
-
-// recordObservation tells the service's readiness probe whether a reconcile could observe its cluster.
-func (s *Service) recordObservation(ctx context.Context, cluster string, result reconcile.Result) {
-	if result.Report.ControlPlane != nil {
-		s.health.RecordObservation(cluster, nil)
-		return
-	}
-
-	wasInterrupted := wasCutShort(ctx, result) || errors.Is(result.Err, context.Canceled)
-	if !wasInterrupted && !errors.Is(result.Err, lease.ErrHeld) {
-		s.health.RecordObservation(cluster, result.Err)
-	}
 }
 
 // reconcileWithClaims reserves the S3 folders, names and AWS resources that a cluster's manifests use, and then reconciles it. If

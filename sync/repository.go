@@ -48,8 +48,10 @@ type repository struct {
 	// controller points to nil until the repository runs.
 	controller atomic.Pointer[controller]
 	// pauseChanged makes the service read immediately which clusters are paused.
-	pauseChanged chan struct{}
-	publisher    *publisher
+	// checkedCommit is the commit of the latest drift check, until its statuses have been compared with those of the Git host.
+	checkedCommit atomic.Pointer[string]
+	pauseChanged  chan struct{}
+	publisher     *publisher
 
 	reviews      *review.Service
 	upgradeSteps *upgradeSteps

@@ -26,9 +26,10 @@ func (r *repository) run(ctx context.Context) {
 		r.rollouts.resumeRollouts()
 	}
 
-	out := &outbox{service: r.service, batches: r.batches, spool: r.spool, auditLog: r.auditLog}
+	out := &outbox{service: r.service, batches: r.batches, spool: r.spool, auditLog: r.auditLog, correct: r.correctStatuses}
 	var tasks sync.WaitGroup
 	tasks.Go(func() { out.flushOutputs(ctx) })
+	tasks.Go(func() { r.awaitReadiness(ctx) })
 	tasks.Go(func() { r.watchAuditLog(ctx) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
 	r.runController(ctx)
@@ -41,13 +42,19 @@ func (r *repository) run(ctx context.Context) {
 func (r *repository) runController(ctx context.Context) {
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.DescribeRef(), "path", r.Path)
 
+	// The queue of statuses would take those of a service that only monitors for posted.
 	s := r.service
+	var poster commitstatus.Poster = notifyingPoster{Poster: s.withLinks(r.spool), listener: s.cfg.Listeners.OnStatus}
+	if s.elector.OnlyMonitors() {
+		poster = discardingPoster{}
+	}
+
 	ctrl := newController(controllerConfig{
 		Repository: r.git,
 		Path:       r.Path,
 		Shard:      s.cfg.Shard,
 
-		Poster:   notifyingPoster{Poster: s.withLinks(r.spool), listener: s.cfg.Listeners.OnStatus},
+		Poster:   poster,
 		Pending:  r.spool.Pending,
 		Statuses: r.spool.Statuses,
 		Auditor:  r.newAuditRecorder(),
@@ -94,9 +101,8 @@ func (r *repository) runController(ctx context.Context) {
 	ctrl.Run(ctx)
 }
 
-// onPoll hands the result of a poll of Git to the readiness probe, the statuses of the clusters, the UI and the listener.
+// onPoll hands the result of a poll of Git to the statuses of the clusters, the UI and the listener.
 func (r *repository) onPoll(commit string, err error) {
-	r.service.health.RecordPoll(err)
 	r.publisher.setPolled(err)
 	if book := r.promotion.CurrentRulebook(); len(book.Problems) == 0 {
 		r.service.board.SetRules(book.Rules)
@@ -124,7 +130,6 @@ func (r *repository) onHead(ctx context.Context, commit gitrepo.Commit, units ma
 func (r *repository) onRemoved(cluster string) {
 	s := r.service
 	s.metrics.Forget(cluster)
-	s.health.Forget(cluster)
 	s.reconciler.Forget(cluster)
 	s.notifier.Forget(cluster)
 	r.publisher.forgetCluster(cluster)
@@ -144,6 +149,10 @@ func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reco
 		}
 		r.lastLiveFacts.Store(c.Name, live)
 		r.reviews.Clusters.Observe(c.Name, result)
+
+		if reason == schedule.Drift || reason == schedule.Webhook {
+			r.checkedCommit.Store(&result.Status.Commit)
+		}
 
 		driftCheckSucceeded := reason == schedule.Drift && result.Err == nil
 		servesMetrics := r.service.cfg.Web.Address != ""
@@ -176,3 +185,7 @@ func (p notifyingPoster) Post(ctx context.Context, s commitstatus.Status) error 
 	p.listener(s)
 	return p.Poster.Post(ctx, s)
 }
+
+type discardingPoster struct{}
+
+func (discardingPoster) Post(context.Context, commitstatus.Status) error { return nil }

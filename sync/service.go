@@ -43,7 +43,7 @@ type Service struct {
 	plans   *web.Plans
 	metrics *metrics.Metrics
 
-	// routes are the receivers of notifications. They are read when the service starts.
+	// routes are the last valid receivers of notifications.
 	routes []notify.Route
 	// notifier and repo are replaced each time that this service becomes the leader.
 	notifier *notify.Notifier
@@ -68,7 +68,7 @@ func New(cfg Config) (*Service, error) {
 
 	s := &Service{
 		log:     cfg.Log,
-		health:  web.NewHealth(cfg.StateDir, cfg.Schedule.Poll),
+		health:  web.NewHealth(cfg.StateDir),
 		board:   web.NewBoard(filepath.Join(cfg.StateDir, "runs"), cfg.Log),
 		plans:   web.NewPlans(filepath.Join(cfg.StateDir, "plans"), cfg.Log),
 		metrics: metrics.New(cfg.Version),
@@ -172,11 +172,13 @@ func (s *Service) serve(ctx context.Context) error {
 	}
 
 	// A standby reads them too, or a mistake would show only when it has to take over.
-	routes, err := s.readRoutes()
+	receivers, err := s.readRouteText()
 	if err != nil {
 		return err
 	}
-	s.routes = routes
+	if err := s.setRoutes(receivers); err != nil {
+		return err
+	}
 
 	stopWebServer, err := s.startWebServer() //nolint:contextcheck // it serves until the shutdown has finished
 	if err != nil {
@@ -261,7 +263,8 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 	defer s.repo.Store(nil)
 
 	if s.elector.OnlyMonitors() {
-		s.log.Warn("the leader is unknown; this service only monitors the clusters")
+		_, why := s.elector.Lease()
+		s.log.Warn("this service only monitors the clusters, and posts no statuses", "reason", why)
 		s.showStandby("it is unknown which service leads")
 		repo.runController(ctx)
 

@@ -134,16 +134,17 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned planning.Plann
 	}
 }
 
-// showStandby shows in the health probes and the metrics that another service leads. reason says why this service is not ready;
-// it is empty if the service is ready.
+// showStandby shows in the health probes and the metrics that this service does not lead. reason says why it could not
+// take over. It is empty if another service is known to lead, and the standby's own checks decide.
 func (s *Service) showStandby(reason string) {
-	s.health.SetStandby(reason)
+	if reason != "" {
+		s.health.SetUnready("standby: " + reason)
+	}
 	s.metrics.SetLeader(false)
 }
 
-// showLeading shows in the health probes and the metrics that this service leads, and loads the earlier reconciles into the UI.
+// showLeading shows in the metrics that this service leads, and loads the earlier reconciles into the UI.
 func (s *Service) showLeading(r *repository) {
-	s.health.SetLeading()
 	s.metrics.SetLeader(true)
 	s.metrics.SetSpool(r.spool)
 	if err := s.board.Open(); err != nil {

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -97,7 +98,8 @@ func convertEventRules(o *discovery) {
 			continue
 		}
 
-		pattern, err := topology.CanonicalPattern(aws.ToString(found.EventPattern))
+		// A rule that runs on a schedule has no pattern.
+		pattern, err := topology.CanonicalPattern(cmp.Or(aws.ToString(found.EventPattern), "{}"))
 		if err != nil {
 			o.addParseError("the pattern of event rule "+name, err)
 			continue

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -24,15 +25,18 @@ type imageResponses struct {
 	templateOnly []ec2types.Image
 }
 
-// imageOwners maps the owner aliases that kops accepts to AWS account IDs.
+// imageOwners maps the owner aliases that kops accepts to AWS account IDs. A test compares it with kops's source.
 var imageOwners = map[string]string{
 	"amazon":     "137112412989",
 	"amazon.com": "137112412989",
 	"debian":     "136693071363",
+	"debian10":   "136693071363",
+	"debian11":   "136693071363",
 	"flatcar":    "075585003325",
-	"kope.io":    "383156758163",
 	"redhat":     "309956199498",
 	"redhat.com": "309956199498",
+	"rocky":      "792107900819",
+	"rockylinux": "792107900819",
 	"ubuntu":     "099720109477",
 }
 
@@ -58,10 +62,14 @@ func describeImagesInput(name string) ec2.DescribeImagesInput {
 const parameterPrefix = "ssm:"
 
 // resolveImage returns the newest image that matches an image name or AMI ID from the manifest, or nil if there is none.
+// A name that AWS rejects, such as one with a misspelled owner, matches none. An error would stop the work on all other groups.
 func (o *discovery) resolveImage(ctx context.Context, name string) (*ec2types.Image, error) {
 	id := name
 	if parameter, isParameter := strings.CutPrefix(name, parameterPrefix); isParameter {
 		out, err := o.clients.SSM.GetParameter(ctx, &ssm.GetParameterInput{Name: &parameter})
+		if awscall.Code(err) == "ValidationException" {
+			return nil, nil
+		}
 		if err != nil {
 			return nil, fmt.Errorf("read the parameter of image %s: %w", name, err)
 		}
@@ -70,6 +78,9 @@ func (o *discovery) resolveImage(ctx context.Context, name string) (*ec2types.Im
 
 	input := describeImagesInput(id)
 	images, err := awsapi.Images(ctx, o.clients.EC2, &input)
+	if code := awscall.Code(err); strings.HasSuffix(code, ".Malformed") || code == "InvalidParameterValue" {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("find image %s: %w", name, err)
 	}

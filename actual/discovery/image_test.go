@@ -1,6 +1,8 @@
 package discovery_test
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,5 +35,17 @@ func TestAnImageIsResolvedFromAnSSMParameter(t *testing.T) {
 	w.region.SetIntercept(awssim.OnOperation("ssm", "GetParameter", awssim.Deny))
 	if _, err := w.tryObserve(func(s *discovery.Scope) { s.Images = []string{name} }); err == nil || !strings.Contains(err.Error(), name) {
 		t.Errorf("error = %v, want one that names the parameter: a denied read must not count as a missing image", err)
+	}
+}
+
+func TestAnImageNameThatAWSRejectsIsOnlyMissing(t *testing.T) {
+	w := newSimulatorWorld(t)
+	want := map[string]bool{"rocky/Rocky-9-EC2-Base-9.6-20250531.0.x86_64": true, "rokcy/Rocky-9": false, "ami-123": false}
+
+	state := w.observe(func(s *discovery.Scope) { s.Images = slices.Collect(maps.Keys(want)) })
+	for name, exists := range want {
+		if _, found := state.Facts.Architectures[name]; found != exists {
+			t.Errorf("%s is found: %t, want %t", name, found, exists)
+		}
 	}
 }

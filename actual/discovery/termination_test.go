@@ -167,3 +167,17 @@ func TestQueueIsObservedInCanonicalForm(t *testing.T) {
 		}
 	})
 }
+
+func TestARuleOnAScheduleIsObservedLikeAnyOther(t *testing.T) {
+	w := newSimulatorWorld(t)
+	tags := topology.BaseTags(cluster, "any")
+	w.createQueue(queueName, tags)
+
+	name := topology.EventRuleName(cluster, "Nightly")
+	w.createEventRule(name, "", tags)
+	must[*eventbridge.PutRuleOutput](w)(w.EventBridge.PutRule(t.Context(), &eventbridge.PutRuleInput{Name: &name, ScheduleExpression: aws.String("rate(1 day)")}))
+
+	if rules := topology.Of[topology.EventRule](w.observe().Topology); len(rules) != 1 {
+		t.Errorf("got the rules %v, want the one on a schedule", rules)
+	}
+}

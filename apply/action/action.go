@@ -66,6 +66,8 @@ type (
 		Node   string
 		Labels diff.KeyChange
 	}
+	// EvictPod evicts a pod, given as NAMESPACE/NAME, so that its controller starts another.
+	EvictPod struct{ Pod string }
 )
 
 // Changes of Auto Scaling groups that remove no instance.

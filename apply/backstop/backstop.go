@@ -3,6 +3,7 @@
 //   - A write must take effect (writes.go).
 //   - Disruption is bounded: one change replaces a node once (replacements.go). A failed launch
 //     does not shrink a group (capacities.go).
+//     No node is drained again and again for a call that AWS refuses (refusal.go).
 //   - Progress has a deadline (progress.go).
 //
 // Only a commit to the group, a confirmation or a day at rest resets a limit.
@@ -36,6 +37,7 @@ type Record struct {
 	Writes       map[topology.Ref]Write       `json:"writes,omitempty"`
 	Replacements map[topology.Ref]Replacement `json:"replacements,omitempty"`
 	Progress     Progress                     `json:"progress,omitzero"`
+	Refusal      Refusal                      `json:"refusal,omitzero"`
 	// Capacities has the number of workers that each group in a rollout must keep.
 	Capacities map[topology.Ref]int `json:"capacities,omitempty"`
 	// Owed is all that the worker gate needs of the past. No commit resets it.
@@ -84,7 +86,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 		in.Limits.Groups[ref] = input.GroupLimits{
 			CanarySpent: r.IsCanarySpent(in, ref),
 			Capacity:    r.Capacities[ref],
-			NoRollback:  limitRollback(in, group),
+			NoRollback:  condition.First(limitRollback(in, group), r.Refusal.awaitRetry(in)),
 		}
 	}
 
@@ -101,7 +103,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 type Stop struct {
 	Ref    topology.Ref
 	Reason condition.Condition
-	// Retry is the confirmation that starts the limit again.
+	// Retry is the confirmation that starts the limit again. It is zero for a stop that ends by itself.
 	Retry confirm.Request
 }
 
@@ -114,6 +116,12 @@ func (r Record) ListStops(in input.Cluster) (stops []Stop) {
 		}
 		if stop, found := r.findRepeatedReplacement(in, change); found {
 			stops = append(stops, stop)
+			continue
+		}
+
+		removesNodes := len(change.Old) > 0 || change.Member != nil
+		if wait := r.Refusal.awaitRetry(in); wait.IsSet() && removesNodes {
+			stops = append(stops, Stop{Ref: change.Ref, Reason: wait})
 		}
 	}
 	return stops
@@ -130,6 +138,8 @@ type Result struct {
 	// Repaired are the IDs of the instances that a repair has worked on.
 	Repaired []string
 	Waits    []condition.Condition
+	// Refusal is set if a node has returned to service because AWS has refused a call.
+	Refusal condition.Condition
 }
 
 // Conclude updates the record with the result of a reconcile.
@@ -143,6 +153,9 @@ func (r *Record) Conclude(in input.Cluster, result Result) {
 		return
 	}
 
+	if result.Refusal.IsSet() {
+		r.Refusal = r.Refusal.next(in, result.Refusal)
+	}
 	for _, group := range result.Rolled {
 		r.beginReplacement(in, group)
 	}

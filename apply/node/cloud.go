@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -157,4 +158,27 @@ func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance 
 		return nil // the instance has already left the Classic load balancer
 	}
 	return resource.WaitIfBusy(err, resource.BalancerBusy)
+}
+
+// A RefusedError says that AWS has refused a call for a node that was out of service, as when IAM denies its termination. The node has
+// been returned to service, because a person may need hours to remove the cause.
+type RefusedError struct{ error }
+
+func (e RefusedError) Unwrap() error { return e.error }
+
+// AsRefused returns err as a [RefusedError]. It returns nil for an error that may pass by itself.
+func AsRefused(err error) error {
+	if !awscall.IsRefusal(err) || awscall.IsTransient(err) {
+		return nil
+	}
+	return RefusedError{err}
+}
+
+// WithFailedReturn adds to a refusal that the node could not be returned to service, unless err is nil. The refusal stays the cause
+// that the status shows.
+func WithFailedReturn(refused, err error) error {
+	if err == nil {
+		return refused
+	}
+	return fmt.Errorf("%w; returning the node to service has failed too, and is retried", refused)
 }

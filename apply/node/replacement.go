@@ -103,7 +103,14 @@ func (r *replacer) runMoves(ctx context.Context) error {
 			continue // the new facts may call for another move
 		}
 
-		if err := r.executeMove(disruption.WithPermits(ctx, r.permitMove), move.Verb); err != nil {
+		err := r.executeMove(disruption.WithPermits(ctx, r.permitMove), move.Verb)
+
+		// A broken node has nothing to return to, and neither has one whose volumes are being taken away.
+		canReturn := r.facts.Leaving && r.broken == nil && (r.remove == nil || move.Verb != Terminate)
+		if refused := AsRefused(err); refused != nil && canReturn {
+			return WithFailedReturn(refused, r.returnToService(ctx, r.node))
+		}
+		if err != nil {
 			return err
 		}
 	}

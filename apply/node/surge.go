@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
@@ -78,6 +79,15 @@ func (r *Remover) prepareToShrink(ctx context.Context, workers []*Worker) ([]*Wo
 	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
 		return nil, fmt.Errorf("read the group's sizes: %w", err)
+	}
+
+	// The observation may not show an earlier termination yet. A second one might lower the capacity again.
+	workers = slices.DeleteFunc(workers, func(w *Worker) bool {
+		isSame := func(member asgtypes.Instance) bool { return aws.ToString(member.InstanceId) == w.ID }
+		return !slices.ContainsFunc(resource.ActiveInstances(live), isSame)
+	})
+	if len(workers) == 0 {
+		return nil, nil
 	}
 
 	// The tag gets the size that an autoscaler has set meanwhile. Otherwise the termination would seem to undo its scale-up.

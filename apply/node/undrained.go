@@ -85,7 +85,7 @@ func (u Undrained) terminateLingering(ctx context.Context, group topology.AutoSc
 	isProtected := aws.ToBool(member.ProtectedFromScaleIn) || slices.Contains(group.SuspendedProcesses, "Terminate")
 	switch state := member.LifecycleState; {
 	case state == asgtypes.LifecycleStateStandby, state == asgtypes.LifecycleStateInService && isProtected:
-		return u.remover.aws.terminateInGroup(ctx, id, keepCapacity)
+		return u.TerminateInGroup(ctx, id) // Auto Scaling alone may refuse while Terminate is suspended
 	case state == asgtypes.LifecycleStateTerminatingWait: // the termination handler stops with the cluster
 		return u.remover.completeOwnHooks(ctx, group.Ref(), id)
 	}

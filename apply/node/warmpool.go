@@ -36,7 +36,8 @@ func (r *Remover) RenewWarmPool(ctx context.Context, group topology.AutoScalingG
 		}
 
 		// AWS may put the instance into service at any moment. The gate then sees it as a member of the group.
-		err := r.aws.terminateInGroup(r.cfg.Gate.WithPermits(ctx, disruption.Start, group.Ref(), instance.ID), instance.ID, keepCapacity)
+		// Auto Scaling's own call rules out instances of a warm pool, so this uses that of EC2, as kops does.
+		err := r.aws.terminateInEC2(r.cfg.Gate.WithPermits(ctx, disruption.Start, group.Ref(), instance.ID), instance.ID)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 			return []condition.Condition{wait.Reason}, nil // not an error, so that drains in progress continue
 		}

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -90,7 +88,7 @@ func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, findings 
 		l.reportDenial(in, action, err, findings)
 		return nil
 	}
-	if !isClientError(err) && !lacksCapacity(err) {
+	if !awscall.IsRefusal(err) && !lacksCapacity(err) {
 		return fmt.Errorf("launch an instance of %s in a dry run: %w", l.group.Name, err)
 	}
 
@@ -108,8 +106,16 @@ func (l launch) reportDenial(in Input, action string, err error, findings *Findi
 	if in.ReadOnly {
 		return // another role applies the plan
 	}
-	if strings.Contains(err.Error(), placeholderSubnetID) {
-		return // the real subnet may be allowed
+
+	// EC2 has judged stand-ins for what does not exist yet, such as the VPC's default security group for the cluster's own. Even the
+	// policy of quorate iam-policy denies those. IAM's simulator checks the launch of such a group instead.
+	if l.hasStandIns(in.Have.Bindings) {
+		isStandInDenied := strings.Contains(err.Error(), placeholderSubnetID) || strings.Contains(err.Error(), ":security-group/")
+		if !isStandInDenied {
+			findings.addWarning("IAM denied %s in a dry run for an instance of %s, which lacked the resources that are still to be created",
+				action, l.group.Name)
+		}
+		return
 	}
 
 	findings.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
@@ -119,10 +125,18 @@ func (l launch) reportDenial(in Input, action string, err error, findings *Findi
 	))
 }
 
+// hasStandIns reports whether the dry run differs from the real launch, because that uses a resource which does not exist yet.
+func (l launch) hasStandIns(ids topology.Bindings) bool {
+	return slices.ContainsFunc(append(topology.Dependencies(l.template), l.group.Subnets[0]), func(ref topology.Ref) bool {
+		_, exists := ids.ID(ref)
+		return !exists
+	})
+}
+
 // reportRefusal records why EC2 would not launch the instance: as a problem if the template is at fault, and otherwise as a warning.
 func (l launch) reportRefusal(in Input, err error, findings *Findings) {
 	subnet := l.group.Subnets[0]
-	if _, exists := in.Have.Bindings.ID(subnet); !exists && isClientError(err) {
+	if _, exists := in.Have.Bindings.ID(subnet); !exists && awscall.IsRefusal(err) {
 		return // EC2 got past the permission check, and rejected the placeholder
 	}
 	if isReportedByOtherCheck(err) || isPropagationDelay(err) {
@@ -148,15 +162,6 @@ type noCapacityRetryer struct{ aws.Retryer }
 
 func (r noCapacityRetryer) IsErrorRetryable(err error) bool {
 	return !lacksCapacity(err) && r.Retryer.IsErrorRetryable(err)
-}
-
-// isClientError reports whether AWS rejected the request itself, as opposed to a server error, throttling or bad credentials.
-func isClientError(err error) bool {
-	api, ok := errors.AsType[smithy.APIError](err)
-	if !ok || api.ErrorFault() == smithy.FaultServer {
-		return false
-	}
-	return !awscall.IsThrottled(err) && !awscall.IsCredentialsError(err)
 }
 
 // isReportedByOtherCheck reports whether another preflight check finds the same problem, and reports it with a remedy.

@@ -24,13 +24,16 @@ func (f fakeDryRun) RunInstances(_ context.Context, in *ec2.RunInstancesInput, _
 func TestDryRunReportsATemplateThatCannotLaunch(t *testing.T) {
 	subnet := topology.Subnet{Name: "a", Zone: "us-east-1a", Ownership: topology.Shared}
 	g, template := newGroup("g", 1, subnet.Ref())
-	want, err := topology.New(subnet, g, template)
+	securityGroup := topology.SecurityGroup{Name: "nodes", Ownership: topology.Owned}
+	template.SecurityGroups = []topology.Ref{securityGroup.Ref()}
+	want, err := topology.New(subnet, securityGroup, g, template)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
 		response      fakeDryRun
 		newSubnet     bool // the subnet does not exist yet
+		newGroup      bool // neither does the security group
 		readOnly      bool
 		problem, warn string
 	}{
@@ -40,16 +43,21 @@ func TestDryRunReportsATemplateThatCannotLaunch(t *testing.T) {
 		"nothing can be told of new subnets": {response: fakeDryRun{code: "InvalidSubnetID.NotFound"}, newSubnet: true},
 		"nobody may": {response: fakeDryRun{code: "UnauthorizedOperation", message: "You are not authorized to perform: iam:PassRole on resource: x "},
 			problem: "IAM does not allow this role iam:PassRole, and a dry run for an instance of g needs it; grant what quorate iam-policy --apply prints"},
-		"nobody may in a subnet without tags": {response: fakeDryRun{code: "UnauthorizedOperation", message: "You are not authorized to perform: ec2:RunInstances on resource: "}, newSubnet: true},
-		"a new profile is not known yet":      {response: fakeDryRun{code: "InvalidParameterValue", message: "Invalid IAM Instance Profile name "}},
-		"Organizations denies it":             {response: fakeDryRun{code: "UnauthorizedOperation", message: "with an explicit deny in a service control policy "}, warn: "a service control policy denied"},
-		"this role only looks":                {response: fakeDryRun{code: "UnauthorizedOperation"}, readOnly: true},
+		"nobody may in a subnet without tags":                    {response: fakeDryRun{code: "UnauthorizedOperation", message: "You are not authorized to perform: ec2:RunInstances on resource: "}, newSubnet: true},
+		"the default security group stands in for the cluster's": {response: fakeDryRun{code: "UnauthorizedOperation", message: "on resource: arn:aws:ec2:us-east-1:1:security-group/sg-1 "}, newGroup: true},
+		"a dry run that lacks a security group only warns":       {response: fakeDryRun{code: "UnauthorizedOperation"}, newGroup: true, warn: "lacked the resources that are still to be created"},
+		"a new profile is not known yet":                         {response: fakeDryRun{code: "InvalidParameterValue", message: "Invalid IAM Instance Profile name "}},
+		"Organizations denies it":                                {response: fakeDryRun{code: "UnauthorizedOperation", message: "with an explicit deny in a service control policy "}, warn: "a service control policy denied"},
+		"this role only looks":                                   {response: fakeDryRun{code: "UnauthorizedOperation"}, readOnly: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := Input{Region: "us-east-1", Want: want, ReadOnly: c.readOnly, Changes: []Change{{Ref: template.Ref(), Want: template, Have: template, Fields: []string{"image"}}}}
 			in.Have.Bindings = topology.Bindings{{Kind: topology.KindImage, Name: template.Image}: template.Image}
 			if !c.newSubnet {
 				in.Have.Bindings[subnet.Ref()] = "subnet-1"
+			}
+			if !c.newGroup {
+				in.Have.Bindings[securityGroup.Ref()] = "sg-2"
 			}
 			var found Findings
 			if err := checkLaunches(t.Context(), fakeClients(c.response), in, &found); err != nil {

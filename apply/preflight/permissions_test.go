@@ -214,9 +214,32 @@ func TestGeneratedPolicyAllowsEveryCheckedAction(t *testing.T) {
 	}
 }
 
+// With a denial, IAM's simulator also names the condition keys of unrelated statements, and the generated policy has many.
+func TestAnActionThatTheGeneratedPolicyLacksIsCertainlyDenied(t *testing.T) {
+	in, policy := inputWithEveryKind(t)
+	var text strings.Builder
+	if err := permissions.Write(&text, policy...); err != nil {
+		t.Fatal(err)
+	}
+	region, clients := startRegion(t)
+
+	for _, task := range buildSimulations(in) {
+		for action := range task.actions {
+			if err := region.EnforceIAM([]byte(strings.ReplaceAll(text.String(), `"`+action+`"`, `"ec2:Other"`))); err != nil {
+				t.Fatal(err)
+			}
+
+			without := *task
+			err := without.simulate(t.Context(), clients.IAM, in, "arn:aws:iam::123456789012:user/ann")
+			if err != nil || !slices.Equal(without.denied, []string{action}) {
+				t.Errorf("without %s on %s, %q are certainly denied (error %v)", action, task.arnSuffix, without.denied, err)
+			}
+		}
+	}
+}
+
 // uncheckedActions lists the actions of the apply policy that the preflight does not check, keyed by the reason.
 var uncheckedActions = map[string]string{
-	"a dry run tells it": "ec2:RunInstances",
 	"the policy of the bucket or the key may allow it, which IAM does not tell; the lease is written before anything else": `
 		s3:DeleteObject s3:GetObjectAcl s3:PutObject s3:PutObjectAcl kms:CreateGrant kms:Decrypt kms:GenerateDataKeyWithoutPlaintext`,
 	"it changes nothing": "cloudtrail:LookupEvents ec2:GetSecurityGroupsForVpc s3:GetBucketVersioning s3:GetLifecycleConfiguration",

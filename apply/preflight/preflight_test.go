@@ -107,3 +107,20 @@ func TestCheckReportsWhatAWSWouldReject(t *testing.T) {
 		})
 	}
 }
+
+func TestAQuotaWithoutAValueOnlyWarns(t *testing.T) {
+	region, clients := startRegion(t)
+	deny("elasticloadbalancing:DescribeAccountLimits")(region)
+	in := inputCreating(t, actual.Facts{}, topology.LoadBalancer{Name: "api", Ownership: topology.Owned})
+
+	found, err := Check(t.Context(), clients, in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(found.Problems) > 0 {
+		t.Errorf("problems = %q, want none", reasons(found))
+	}
+	if !slices.EqualFunc(found.Warnings, []string{"elasticloadbalancing:DescribeAccountLimits"}, strings.Contains) {
+		t.Errorf("warnings = %q, want one that names the missing action", found.Warnings)
+	}
+}

@@ -84,28 +84,31 @@ func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, regio
 
 // getQuotaLimit returns the account's value for a quota, or the AWS default if it was never changed.
 func getQuotaLimit(ctx context.Context, api *servicequotas.Client, q quota) (int, error) {
-	out, err := api.GetServiceQuota(ctx, &servicequotas.GetServiceQuotaInput{
-		ServiceCode: aws.String(q.service),
-		QuotaCode:   aws.String(q.code),
-	})
-	if _, unset := errors.AsType[*quotatypes.NoSuchResourceException](err); unset {
-		return getDefaultQuotaLimit(ctx, api, q)
+	out, err := api.GetServiceQuota(ctx, &servicequotas.GetServiceQuotaInput{ServiceCode: &q.service, QuotaCode: &q.code})
+	if err == nil {
+		return q.limitOf(out.Quota)
 	}
-	if err != nil {
+	if _, unset := errors.AsType[*quotatypes.NoSuchResourceException](err); !unset {
 		return 0, fmt.Errorf("read the quota of %s: %w", q.what, err)
 	}
-	return int(aws.ToFloat64(out.Quota.Value)), nil
-}
 
-func getDefaultQuotaLimit(ctx context.Context, api *servicequotas.Client, q quota) (int, error) {
-	out, err := api.GetAWSDefaultServiceQuota(ctx, &servicequotas.GetAWSDefaultServiceQuotaInput{
-		ServiceCode: aws.String(q.service),
-		QuotaCode:   aws.String(q.code),
-	})
+	defaults, err := api.GetAWSDefaultServiceQuota(ctx, &servicequotas.GetAWSDefaultServiceQuotaInput{ServiceCode: &q.service, QuotaCode: &q.code})
 	if err != nil {
 		return 0, fmt.Errorf("read the default quota of %s: %w", q.what, err)
 	}
-	return int(aws.ToFloat64(out.Quota.Value)), nil
+	return q.limitOf(defaults.Quota)
+}
+
+// limitOf returns the value in an answer of Service Quotas. That asks some services with the caller's permissions. If they refuse, it
+// answers without a value, which does not mean zero.
+func (q quota) limitOf(answer *quotatypes.ServiceQuota) (int, error) {
+	switch {
+	case answer != nil && answer.ErrorReason != nil:
+		return 0, fmt.Errorf("AWS has no value for the quota of %s: %s", q.what, aws.ToString(answer.ErrorReason.ErrorMessage))
+	case answer == nil || answer.Value == nil:
+		return 0, fmt.Errorf("AWS has no value for the quota of %s", q.what)
+	}
+	return int(*answer.Value), nil
 }
 
 // networkDemands returns the demands for the VPCs, elastic IPs and network load balancers that the plan creates. These are the

@@ -88,27 +88,50 @@ func (s *simulation) recordDenial(result iamtypes.EvaluationResult) {
 	switch {
 	case organizations != nil && !organizations.AllowedByOrganizations:
 		s.deniedBySCP = append(s.deniedBySCP, action)
-	case lacksContext(result):
+	case s.lacksContext(result):
 		s.missingContext = append(s.missingContext, action)
 	default:
 		s.denied = append(s.denied, action)
 	}
 }
 
-// lacksContext reports whether a result depends on an unknown condition key, such as the caller's address.
-func lacksContext(result iamtypes.EvaluationResult) bool {
-	if len(result.MissingContextValues) > 0 {
-		return true
+// lacksContext reports whether a result may depend on a condition key that only the real call has, such as the caller's address.
+//
+// With a denial, IAM names the missing keys of all the caller's statements, also of those about other actions. A role that has the
+// policy of quorate iam-policy without one action would therefore always get the benefit of the doubt.
+func (s *simulation) lacksContext(result iamtypes.EvaluationResult) bool {
+	// For a request that names a resource, IAM reports the missing keys in the resource's own result.
+	missing := result.MissingContextValues
+	for _, specific := range result.ResourceSpecificResults {
+		missing = slices.Concat(missing, specific.MissingContextValues)
 	}
 
-	// For a request that names a resource, IAM reports the missing keys in the resource's own result.
-	return slices.ContainsFunc(result.ResourceSpecificResults, func(specific iamtypes.ResourceSpecificResult) bool {
-		return len(specific.MissingContextValues) > 0
+	// The manifests do not have the tags of a resource that belongs to someone else.
+	known := simulatedKeys
+	if isOwned(s.resource) {
+		known = slices.Concat(known, []string{"aws:ResourceTag/" + topology.TagCluster})
+	}
+
+	return slices.ContainsFunc(missing, func(key string) bool {
+		isOfOtherService := strings.HasPrefix(key, "s3:") || strings.HasPrefix(key, "kms:")
+		return !isOfOtherService && !slices.ContainsFunc(known, func(other string) bool { return strings.EqualFold(key, other) })
 	})
 }
 
+// simulatedKeys are the condition keys that [simulation.contextEntries] has whenever the real call does.
+var simulatedKeys = []string{
+	"aws:RequestTag/" + topology.TagCluster,
+	"aws:TagKeys",
+	"ec2:CreateAction",
+	"elasticloadbalancing:CreateAction",
+	"iam:AWSServiceName",
+	"iam:PassedToService",
+	"iam:PermissionsBoundary",
+	changeRecords + "NormalizedRecordNames",
+}
+
 // contextEntries returns values for the condition keys that policies commonly use: the principal, the region, the resource's
-// tags, the name of a DNS record, and the service that a role is for.
+// tags, the action that creates it, the name of a DNS record, and the service that a role is for.
 func (s *simulation) contextEntries(callerARN, region string) []iamtypes.ContextEntry {
 	entries := []iamtypes.ContextEntry{
 		stringEntry("aws:PrincipalArn", callerARN),
@@ -136,6 +159,9 @@ func (s *simulation) contextEntries(callerARN, region string) []iamtypes.Context
 	}
 
 	service, _, _ := strings.Cut(s.arnSuffix, ":")
+	if create := permits[s.resource.Ref().Kind].create; len(create) > 0 && s.actions[create[0]] > 0 {
+		entries = append(entries, stringEntry(service+":CreateAction", strings.TrimPrefix(create[0], service+":")))
+	}
 	for _, key := range keys {
 		for _, prefix := range []string{"aws:RequestTag/", "aws:ResourceTag/", service + ":ResourceTag/"} {
 			entries = append(entries, stringEntry(prefix+key, tags[key]))

@@ -70,8 +70,8 @@ func buildSimulations(in Input) simulations {
 	return byKind
 }
 
-// addIndirectActions adds the actions that a change requires on other resources: iam:PassRole on the instance role,
-// iam:CreateServiceLinkedRole, and CreateListener on the load balancer.
+// addIndirectActions adds the actions that a change requires on other resources: iam:PassRole on the instance role, the launches of a
+// new group, iam:CreateServiceLinkedRole, and CreateListener on the load balancer.
 func (s simulations) addIndirectActions(in Input, change Change) {
 	kind := change.Ref.Kind
 	setsProfileRole := kind == topology.KindInstanceProfile && change.touches("role")
@@ -81,6 +81,10 @@ func (s simulations) addIndirectActions(in Input, change Change) {
 		if role := in.findReferenced(change.Want, topology.KindIAMRole); isOwned(role) {
 			s.addActions(kindPassedRole, change, role, permits[topology.KindIAMRole].arnSuffix(role), "iam:PassRole")
 		}
+	}
+
+	if kind == topology.KindAutoScalingGroup && change.isCreate() {
+		s.addActions(kindInstance, change, change.Want, "ec2:instance/i-"+placeholderID, "ec2:RunInstances")
 	}
 
 	if role := serviceRoles[kind]; role != "" && change.isCreate() {

@@ -76,7 +76,13 @@ func (t clientTokens) createWithToken(
 		if err != nil {
 			return "", err
 		}
+
+		// The token covers all parameters. So EC2 means that it has been used for a resource which is gone.
 		id, err := create(token)
+		if awscall.Code(err) == "IdempotentParameterMismatch" {
+			deadIDs = append(deadIDs, "one whose ID is unknown")
+			continue
+		}
 		if err != nil {
 			return "", WaitIfBusy(err, NotVisibleYet("a resource that it needs"))
 		}

@@ -1,10 +1,13 @@
 package resource
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -101,5 +104,21 @@ func TestCreateWithTokenLimitsItsAttempts(t *testing.T) {
 	_, err := tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, alwaysDead)
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits || len(aws.idByToken) != maxTokenAttempts {
 		t.Errorf("got %v after %d attempts, want a wait error after maxTokenAttempts", err, len(aws.idByToken))
+	}
+}
+
+func TestATokenThatEC2RemembersIsReplaced(t *testing.T) {
+	aws := fakeIdempotentAPI{map[string]string{}, map[string]liveness{}}
+	var remembered string
+	create := func(token string) (string, error) {
+		if remembered = cmp.Or(remembered, token); token == remembered {
+			return "", &smithy.GenericAPIError{Code: "IdempotentParameterMismatch"}
+		}
+		return aws.create(token)
+	}
+
+	id, err := tokensAtWindowStart().createWithToken(t.Context(), anElasticIP().Ref(), "input", create, aws.checkLiveness)
+	if id != "nat-a" || err != nil {
+		t.Errorf("createWithToken() = %q, %v; want nat-a", id, err)
 	}
 }

@@ -60,6 +60,10 @@ func Next(in Input, state *State, step order.Step) action.Decision {
 	change := step.Change
 	group, _ := change.Want.(topology.AutoScalingGroup)
 
+	if restart := restartKopsController(in.Cluster, change); restart.Wait.IsSet() {
+		return restart
+	}
+
 	switch {
 	case change.IsNodePool():
 		return drainNodePool(in, state, change)

@@ -17,7 +17,8 @@ import (
 func (r Record) NeedsAddons(in input.Cluster) bool {
 	tracksAddons := r.Active && len(r.Addons) > 0
 	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
-	return tracksAddons || changesAddons || needsKarpenterAddon(in.Plan)
+	addsRole := slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool { return diff.IntroducesNodeRole(in.Want, in.Have(), c) })
+	return tracksAddons || changesAddons || addsRole || needsKarpenterAddon(in.Plan)
 }
 
 // NeedsAllPods reports whether the observation for [Advance] must include the pods of all namespaces. It need not while a rollout only

@@ -24,12 +24,14 @@ func ReleasePins(in input.Cluster) action.Decision {
 	return action.Do(unpins...)
 }
 
-// MayReleasePermissions reports whether a role retains old permissions because a group can still roll back. If this reconcile
-// completes the rollout, the next plan removes them.
+// MayReleasePermissions reports whether a role retains old permissions, or kops-controller an old role, because a group can still roll
+// back. If this reconcile completes the rollout, the next plan removes them.
 func MayReleasePermissions(in input.Cluster) bool {
 	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(role topology.IAMRole) bool {
 		return diff.RetainsPermissions(role)
 	})
+	retains = retains || diff.HasOldNodeProfile(in.Want, in.Have(), in.Facts.TemplateVersions)
+
 	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(group topology.AutoScalingGroup) bool {
 		return in.HasUnfinishedRollout(group.Ref())
 	})

@@ -131,10 +131,10 @@ networkPolicy:
   # to the namespace, and the webhook port to all sources.
   webFrom: []
   webhookFrom: []
-  # Ports that the service may reach, anywhere: https, ssh, a Kubernetes API with an ACM certificate, and the client and
-  # quarantine ports of etcd. The chart adds the port of each proxy whose URL is written in env or arguments.
-  egressPorts: [443, 22, 8443, 4001, 4002, 4003, 4004, 3992, 3994, 3995, 4005]
-  # More NetworkPolicyEgressRules, such as for Prometheus, or for a proxy whose URL is in a Secret.
+  # Ports that the service may reach, anywhere: https, ssh, a Kubernetes API with an ACM certificate, the client and
+  # quarantine ports of etcd, mail, and Prometheus. The chart adds the port of each proxy whose URL is written in env or arguments.
+  egressPorts: [443, 22, 8443, 4001, 4002, 4003, 4004, 3992, 3994, 3995, 4005, 25, 465, 587, 9090]
+  # More NetworkPolicyEgressRules, such as for a Git host on another port, or for a proxy whose URL is in a Secret.
   extraEgress: []
 
 log:

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -41,7 +43,9 @@ If quorate.yaml asks for approvals, it also checks that the branch of --repo
 requires the status quorate/approvals, and that each team can be read and has
 enough members with write access.
 
-Run it where the service will run, with the same credentials and flags.
+Run it where the service will run, with the same credentials and flags. With
+--repo and no PATH, it reads the manifests from the repository. In the service's
+pod, it takes the flags of the service: kubectl exec quorate-0 -- quorate doctor
 
 Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 2 if the command line or a manifest is invalid.`,
@@ -64,7 +68,62 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 
 	opts.runForEachCluster(cmd, opts.diagnoseCluster)
 	opts.addBundleFlag(cmd)
+	opts.readRepositoryByDefault(cmd)
 	return cmd
+}
+
+// firstProcessFile has the arguments of process 1, which in the chart's pod is the service.
+var firstProcessFile = "/proc/1/cmdline"
+
+// readRepositoryByDefault makes the command check the clusters of --repo if it names no path. A pod has no working copy.
+func (o *doctorOptions) readRepositoryByDefault(cmd *cobra.Command) {
+	parsePaths := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if err := copyServiceFlags(cmd.Flags()); err != nil {
+			return err
+		}
+		return parsePaths(cmd, args)
+	}
+
+	diagnose := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		o.repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
+		if len(args) > 0 || cmd.Flags().Changed("file") || o.repository.Git.URL == "" {
+			return diagnose(cmd, args)
+		}
+
+		head, err := sync.ReadHead(cmd.Context(), o.repository)
+		if err != nil {
+			return fmt.Errorf("read the manifests: %w", err)
+		}
+		o.head = &head
+		o.paths = []string{"the repository"}
+		return diagnose(cmd, args)
+	}
+}
+
+// copyServiceFlags sets the flags that the user has left out to those of process 1, if that is quorate run.
+func copyServiceFlags(flags *pflag.FlagSet) error {
+	text, _ := os.ReadFile(firstProcessFile) // other systems have no such file
+	args := strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00")
+	if len(args) < 2 || filepath.Base(args[0]) != "quorate" || args[1] != "run" {
+		return nil
+	}
+
+	given := map[string]bool{}
+	flags.Visit(func(flag *pflag.Flag) { given[flag.Name] = true })
+
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	err := flags.ParseAll(args[2:], func(flag *pflag.Flag, value string) error {
+		if given[flag.Name] {
+			return nil
+		}
+		return flags.Set(flag.Name, value)
+	})
+	if err != nil {
+		return fmt.Errorf("take the flags of the service: %w", err)
+	}
+	return nil
 }
 
 // doctorOptions holds the flags of quorate doctor.
@@ -91,6 +150,9 @@ func (o *doctorOptions) diagnoseCluster(ctx context.Context, cmd *cobra.Command,
 	}
 
 	nearest, problems := findNearestRules(o.paths[0])
+	if o.head != nil && o.head.Rules != nil {
+		nearest.Rules, problems = rules.Read(o.head.Rules)
+	}
 	for _, problem := range problems {
 		report.Findings = append(report.Findings, findings.Finding{
 			Check:    "rules",
@@ -129,7 +191,6 @@ func (o *doctorOptions) diagnoseCluster(ctx context.Context, cmd *cobra.Command,
 
 // checkNotes checks that the Git host accepts the notes in which the audit log is kept.
 func (o *doctorOptions) checkNotes(ctx context.Context) findings.Finding {
-	o.repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
 	if err := sync.PushTestNote(ctx, o.repository); err != nil {
 		return findings.Finding{
 			Check:    "audit-log",

@@ -44,17 +44,24 @@ func readManifests(ctx context.Context, store string, validate desired.ValidateF
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
 
+	local := parseManifests(ctx, listing, store, validate)
+	local.rules = rules
+	return local, nil
+}
+
+// parseManifests is [readManifests] for the files of a listing.
+func parseManifests(ctx context.Context, listing gitrepo.Listing, store string, validate desired.ValidateFunc) localManifests {
 	reader := manifests.Reader{
 		Validate: validate,
 		Expand:   access.ExpandTemplates(ctx),
 		Schema:   access.KopsSchema(ctx),
 		Parallel: runtime.GOMAXPROCS(0),
 	}
-	local := localManifests{units: reader.Read(listing, store), rules: rules}
+	local := localManifests{units: reader.Read(listing, store)}
 	local.clusters, local.problems = manifests.ValidClusters(local.units)
 
 	for _, refused := range listing.Refused {
-		if gitrepo.IsYAML(refused.Path) {
+		if gitrepo.IsYAML(refused.Path) && listing.LocalName != nil {
 			local.problems = append(local.problems, desired.Problem{
 				File:     listing.LocalName(refused.Path),
 				Severity: desired.Warning,
@@ -62,7 +69,7 @@ func readManifests(ctx context.Context, store string, validate desired.ValidateF
 			})
 		}
 	}
-	return local, nil
+	return local
 }
 
 // renderEveryCluster makes a [kopsValidator] run kops for every cluster, and add its output to the cluster. Otherwise kops runs only

@@ -16,14 +16,18 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // A selection is the clusters that a command works on, from its PATH arguments and --file, --cluster and --state-store.
 type selection struct {
 	store, name string
 	paths       []string
+	// head, if set, has the manifests in place of paths.
+	head *sync.Head
 	// renderOffline runs kops on every cluster without AWS, and adds its output to the cluster.
 	renderOffline bool
 	// healthAccess is set by the commands that only report health. For a cluster without valid manifests, they use it to load
@@ -88,6 +92,12 @@ func (s *selection) loadManifests(ctx context.Context) (localManifests, error) {
 	validator, err := newKopsValidator(ctx, s.renderOffline)
 	if err != nil {
 		return localManifests{}, err
+	}
+
+	if s.head != nil {
+		book, _ := rules.Read(s.head.Rules) // the command reports the problems
+		local := parseManifests(ctx, s.head.Listing, cmp.Or(book.StateStore, s.store), validator.validate)
+		return local, validator.err
 	}
 
 	store := resolveStateStore(s.store, s.paths[0])

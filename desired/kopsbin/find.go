@@ -3,12 +3,14 @@ package kopsbin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"sync"
+	"syscall"
 
 	"golang.org/x/mod/semver"
 )
@@ -95,6 +97,8 @@ func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 		}
 
 		switch {
+		case errors.Is(err, syscall.ENOSPC): // installing kops would not help
+			return Binary{}, fmt.Errorf("kops cannot run, because the disk is full: %w", err)
 		case err != nil:
 			notFound.Rejected = append(notFound.Rejected, err.Error())
 		case binary.Version == version:

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/sandbox"
@@ -133,10 +134,16 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 	if err != nil {
 		return out, fmt.Errorf("run %s: %w", strings.TrimSpace("kops "+w.binary.Version), err)
 	}
-	if out.ExitCode != 0 {
-		return out, ExitError{Message: errorMessage(string(out.Stderr))}
+	if out.ExitCode == 0 {
+		return out, nil
 	}
-	return out, nil
+
+	// An ExitError would be blamed on the manifests, and be remembered as their result.
+	message := errorMessage(string(out.Stderr))
+	if strings.Contains(message, syscall.ENOSPC.Error()) {
+		return out, fmt.Errorf("run kops: the disk of %s is full: %w", os.TempDir(), syscall.ENOSPC)
+	}
+	return out, ExitError{Message: message}
 }
 
 // maxCPUs limits kops's GOMAXPROCS, because it cannot read its cgroup's quota.

@@ -124,6 +124,7 @@ var mayInspectMessages = map[string]string{
 	"internal/awscall/failedcall.go":      "it finds the text that was wrapped around the SDK's error",
 	"internal/awscall/explain.go":         "it renders AWS's errors",
 	"apply/preflight/launches.go":         "EC2 names what it refused only in its message",
+	"desired/kopsbin/run.go":              "kops reports a full disk as text",
 	"desired/rendering/proxy.go":          "kops reports a missing checksum as text",
 	"sync/hosts/host/gitlabstatus.go":     "it posts a pending status again only if its text has changed",
 	"sync/state/pause.go":                 "it asks only whether the operator has given the same reason as before",

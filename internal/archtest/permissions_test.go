@@ -22,11 +22,12 @@ var awsCallers = []string{"actual/discovery", "actual/history", "apply/node", "a
 //   - The first group and the first load balancer of an account each create a service-linked role.
 //   - The first load balancer also reads the account's attributes.
 //   - A network load balancer reads the security groups of its VPC.
+//   - Service Quotas reads the quotas of load balancers on behalf of its caller.
 //   - EC2 uses KMS keys on behalf of the caller that requests an encrypted volume.
 //   - An S3 write with an ACL needs two actions.
 var impliedActions = []string{
 	"ec2:DescribeAccountAttributes", "ec2:GetSecurityGroupsForVpc", "ec2:RunInstances", "iam:CreateServiceLinkedRole", "iam:PassRole", "s3:PutObjectAcl",
-	"kms:CreateGrant", "kms:Decrypt", "kms:DescribeKey", "kms:GenerateDataKeyWithoutPlaintext",
+	"elasticloadbalancing:DescribeAccountLimits", "kms:CreateGrant", "kms:Decrypt", "kms:DescribeKey", "kms:GenerateDataKeyWithoutPlaintext",
 }
 
 // iamService maps the name of an SDK package to IAM's name for the service, where the two differ.

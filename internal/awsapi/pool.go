@@ -1,9 +1,13 @@
 package awsapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -80,6 +84,10 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 		return aws.Config{}, fmt.Errorf("load AWS configuration: %w", err)
 	}
 
+	if folder := os.Getenv(KeyFolderVariable); folder != "" {
+		cfg.Credentials = aws.NewCredentialsCache(keyFolder(folder))
+	}
+
 	if buildable, ok := cfg.HTTPClient.(*awshttp.BuildableClient); ok {
 		// Without Freeze, each SDK client would copy it and open its own connections. A total timeout would cut off a large backup.
 		shared := buildable.WithTimeout(0).Freeze()
@@ -109,4 +117,30 @@ func (p *Pool) assumeRole(cfg aws.Config, o Options) aws.CredentialsProvider {
 	credentials := aws.NewCredentialsCache(provider)
 	p.sessions.Add(key, credentials)
 	return credentials
+}
+
+// KeyFolderVariable names a folder with the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, such as a mounted Secret. The SDK reads its
+// own variables and files only once, so a rotated key would need a restart.
+const KeyFolderVariable = "QUORATE_AWS_KEY_DIR"
+
+// keyLifetime is how long an access key is used before it is read again. A kubelet takes about as long to update a mounted Secret.
+const keyLifetime = time.Minute
+
+// keyFolder provides the access key in a folder.
+type keyFolder string
+
+func (folder keyFolder) Retrieve(context.Context) (aws.Credentials, error) {
+	id, idErr := os.ReadFile(filepath.Join(string(folder), "AWS_ACCESS_KEY_ID"))
+	secret, secretErr := os.ReadFile(filepath.Join(string(folder), "AWS_SECRET_ACCESS_KEY"))
+	if err := cmp.Or(idErr, secretErr); err != nil {
+		return aws.Credentials{}, fmt.Errorf("read the access key in $%s: %w", KeyFolderVariable, err)
+	}
+
+	return aws.Credentials{
+		AccessKeyID:     strings.TrimSpace(string(id)),
+		SecretAccessKey: strings.TrimSpace(string(secret)),
+		Source:          KeyFolderVariable,
+		CanExpire:       true,
+		Expires:         time.Now().Add(keyLifetime),
+	}, nil
 }

@@ -46,6 +46,15 @@ func IsThrottled(err error) bool {
 	return ok
 }
 
+// IsRefusal reports whether AWS rejected the request itself, as opposed to a server error, throttling or bad credentials.
+func IsRefusal(err error) bool {
+	api, ok := errors.AsType[smithy.APIError](err)
+	if !ok || api.ErrorFault() == smithy.FaultServer || serverCodes[api.ErrorCode()] {
+		return false
+	}
+	return !IsThrottled(err) && !IsCredentialsError(err)
+}
+
 var notFoundCodes = codeSet("NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound",
 	"NatGatewayNotFound", "InvalidKeyPair.NotFound",
 	"InvalidLaunchTemplateId.VersionNotFound", "InvalidAMIID.Unavailable",
@@ -54,9 +63,9 @@ var notFoundCodes = codeSet("NoSuchEntity", "LoadBalancerNotFound", "TargetGroup
 	"SubnetNotFound", "AllocationIdNotFound",
 	"NoSuchKey")
 
-// notFoundMessage matches Auto Scaling's messages for a missing group or lifecycle hook. Auto Scaling uses the code
+// notFoundMessage matches Auto Scaling's messages for a missing group, lifecycle hook or warm pool. Auto Scaling uses the code
 // ValidationError for almost every error.
-var notFoundMessage = regexp.MustCompile(`not found|No Lifecycle Hook found`)
+var notFoundMessage = regexp.MustCompile(`not found|No (Lifecycle Hook|warm pool) found`)
 
 // IsNotFound reports whether the error says that a resource does not exist. A new resource may only be invisible so far, because
 // AWS's reads are eventually consistent.
@@ -97,7 +106,7 @@ func IsAlreadyExists(err error) bool {
 var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse",
 	"InvalidIPAddress.InUse", "ScalingActivityInProgress", "ResourceContention", "IncorrectState", "IncorrectInstanceState", "InvalidState",
 	"OperationNotPermitted", "IncorrectModificationState", "VolumeModificationRateExceeded", "AuthFailure.InUse",
-	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModificationException",
+	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModification", "ConcurrentModificationException",
 	"ConditionalRequestConflict", "OperationAborted")
 
 type operationAndCode struct{ operation, code string }

@@ -54,6 +54,19 @@ func (c Cluster) evictPods(ctx context.Context, node kube.Node, pods []corev1.Po
 	return progress, nil
 }
 
+// Evict evicts a pod outside a drain. pod is NAMESPACE/NAME, and one that is gone is no error.
+func (c Cluster) Evict(ctx context.Context, pod string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+
+	namespace, name, _ := strings.Cut(pod, "/")
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
+	err := c.sendGuarded(ctx, "the eviction of pod "+pod, func(ctx context.Context) error {
+		return c.api.PolicyV1().Evictions(namespace).Evict(ctx, eviction)
+	})
+	return ignoreNotFound(err, "evict pod "+pod)
+}
+
 // evictGuarded calls [Cluster.evictPod] if the guard allows it.
 func (c Cluster) evictGuarded(ctx context.Context, pod corev1.Pod, options DrainOptions) (*BlockedPod, error) {
 	var blocked *BlockedPod

@@ -118,6 +118,9 @@ const (
 // restrictFiles uses Landlock to limit file access to the working directory, /dev/null, the program and its shared libraries.
 func restrictFiles(spec launchSpec) error {
 	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
+	if errno == unix.EPERM {
+		return fmt.Errorf("the host forbids Landlock, as a container's seccomp profile may: %w", errno)
+	}
 	if errno != 0 {
 		return fmt.Errorf("it needs Linux 5.13 or later with Landlock enabled, and a seccomp profile that allows Landlock: %w", errno)
 	}

@@ -126,7 +126,7 @@ func (w *world) authorizeLaunch(permissions policy, service string, l requestedL
 	}
 	used := slices.Concat([]string{l.ImageID, l.template}, l.subnets, l.SecurityGroupIDs)
 	for _, n := range l.NetworkInterfaces {
-		used = append(append(used, n.Groups...), n.SubnetID)
+		used = slices.Concat(used, w.groupsOrDefault(n.Groups, n.SubnetID), []string{n.SubnetID})
 	}
 	for id, key := range w.KeyPairs {
 		if key.Name == l.KeyName {
@@ -150,6 +150,15 @@ func (w *world) authorizeLaunch(permissions policy, service string, l requestedL
 		return refuseStatus(http.StatusForbidden, "AccessDenied", "You are not authorized to use launch template: %s", l.template)
 	}
 	return err
+}
+
+// groupsOrDefault returns the security groups of a network interface. Without any, it gets the default group of its VPC (API reference,
+// RunInstances).
+func (w *world) groupsOrDefault(groups []string, subnetID string) []string {
+	if subnet := w.Subnets[subnetID]; subnet != nil && len(groups) == 0 {
+		return []string{w.defaultGroupOf(subnet.VPCID)}
+	}
+	return groups
 }
 
 // canUseKMSKey reports whether EC2 may use a KMS key on the caller's behalf. EC2 checks this only after it has created the

@@ -442,6 +442,10 @@ func TestLifecycleHooksDelayLaunchAndTermination(t *testing.T) {
 	f.wantStates(t, "nodes", "a t3.medium Pending:Wait")
 	first := f.describe(t, "nodes").Instances[0].InstanceId
 	f.clock.Advance(6 * time.Minute) // the lifecycle action times out, so the instance is abandoned
+	f.wantStates(t, "nodes", "a t3.medium Pending:Wait", "a t3.medium Terminating:Wait")
+	call(f.asg.CompleteLifecycleAction(t.Context(), &asg.CompleteLifecycleActionInput{AutoScalingGroupName: new("nodes"),
+		LifecycleHookName: new("down"), LifecycleActionResult: aws.String("CONTINUE"), InstanceId: first})).must(t)
+	f.clock.Advance(time.Minute)
 	f.wantStates(t, "nodes", "a t3.medium Pending:Wait")
 	second := f.describe(t, "nodes").Instances[0].InstanceId
 	if *first == *second {

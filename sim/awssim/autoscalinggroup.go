@@ -27,8 +27,10 @@ type scalingGroup struct {
 	Cooldown    int
 	MaxLifetime int // seconds, 0 for no limit
 	Protected   bool
-	Options     scalingOptions
-	ServiceRole string
+	// JustSuspended is set until the group's next step, for [Traits.LaunchesAfterSuspension].
+	JustSuspended bool
+	Options       scalingOptions
+	ServiceRole   string
 
 	Propagate map[string]bool   // by tag key; the tags themselves are in state.Tags
 	Metrics   []string          // enabled metrics

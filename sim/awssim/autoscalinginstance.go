@@ -19,6 +19,7 @@ type groupInstance struct {
 	State     string // lifecycle state without the "Warmed:" prefix: Pending, Pending:Wait, InService, Terminating, …
 	Warm      bool   // is in the warm pool
 	FromPool  bool   // was taken from the warm pool
+	Attached  bool   // was attached, and not launched
 	Health    string // Healthy or Unhealthy
 	Protected bool   // from scale-in
 	ScaledIn  bool   // the group chose to terminate it, because it had too many
@@ -158,9 +159,20 @@ func (w *world) terminateScalingInstance(in terminateScalingInstanceInput) (acti
 	if in.Decrement == nil {
 		return activityOutput{}, invalidScaling("ShouldDecrementDesiredCapacity is required")
 	}
-	if i.isTerminating() {
+
+	switch {
+	case i.Warm: // API reference, TerminateInstanceInAutoScalingGroup. AWS's message is unknown.
+		return activityOutput{}, invalidScaling("Instance %s is in a warm pool", i.ID)
+	case strings.HasPrefix(i.State, "Pending"): // LeanerCloud/AutoSpotting, pull request 354
+		return activityOutput{}, refuse("ScalingActivityInProgress", "Activity %s is in progress.", i.ActivityID)
+	case w.region.traits.SuspensionStopsTerminations && !g.isProcessActive("Terminate"):
+		return activityOutput{}, invalidScaling("The Terminate process of group %s is suspended", g.Name)
+	case i.isTerminating() && *in.Decrement && w.region.traits.SecondTerminationDecrements:
+		return activityOutput{w.ScalingActivities[i.ActivityID].xml()}, g.decrementDesired(1, "Terminating")
+	case i.isTerminating():
 		return activityOutput{w.ScalingActivities[i.ActivityID].xml()}, nil
 	}
+
 	cause := "in response to a user request"
 	if *in.Decrement && i.countsTowardCapacity() {
 		if err := g.decrementDesired(1, "Terminating"); err != nil {
@@ -211,6 +223,9 @@ func (w *world) attachScalingInstances(in attachInstancesInput) (none, error) {
 	if err != nil {
 		return none{}, err
 	}
+	if !g.isProcessActive("Launch") { // user guide, "Suspend and resume a process for an Auto Scaling group"
+		return none{}, invalidScaling("The Launch process of group %s is suspended", g.Name)
+	}
 	if g.Desired+len(in.InstanceIds) > g.Max {
 		return none{}, invalidScaling("AutoScalingGroup %s has min-size=%d, max-size=%d, and desired-size=%d. To attach %d instance, please update the AutoScalingGroup sizes appropriately.", g.Name, g.Min, g.Max, g.Desired, len(in.InstanceIds))
 	}
@@ -225,7 +240,7 @@ func (w *world) attachScalingInstances(in attachInstancesInput) (none, error) {
 	for _, id := range in.InstanceIds {
 		instance := w.Instances[id]
 		i := &groupInstance{
-			ID: id, Zone: instance.Zone, SubnetID: instance.SubnetID, Type: instance.Type, Launched: w.now(), State: "Pending", Health: "Healthy", Protected: g.Protected,
+			ID: id, Zone: instance.Zone, SubnetID: instance.SubnetID, Type: instance.Type, Launched: w.now(), State: "Pending", Health: "Healthy", Attached: true,
 			Template: templateChoice{ID: w.Tags[id]["aws:ec2launchtemplate:id"], Version: w.Tags[id]["aws:ec2launchtemplate:version"]},
 		}
 		g.Desired++

@@ -64,11 +64,10 @@ func (w *world) launchInto(g *scalingGroup, subnetID string, kind launchKind) (*
 	}
 	return &groupInstance{
 		ID: instance.ID, Zone: instance.Zone, SubnetID: subnetID, Type: instance.Type, Launched: w.now(),
-		Template:  templateChoice{request.Template.ID, request.Template.Name, strconv.Itoa(request.Version)},
-		State:     "Pending",
-		Health:    "Healthy",
-		Protected: g.Protected,
-		Spot:      kind.Spot,
+		Template: templateChoice{request.Template.ID, request.Template.Name, strconv.Itoa(request.Version)},
+		State:    "Pending",
+		Health:   "Healthy",
+		Spot:     kind.Spot,
 	}, nil
 }
 

@@ -41,6 +41,7 @@ func (w *world) suspendProcesses(in processesInput) (none, error) {
 		for _, p := range names {
 			if g.isProcessActive(p) {
 				g.Suspended[p] = "User suspended at " + w.now().Format(time.RFC3339)
+				g.JustSuspended = w.region.traits.LaunchesAfterSuspension
 			}
 		}
 		return err

@@ -28,14 +28,16 @@ func (w *world) reconcile(g *scalingGroup) {
 		w.reconcileForcedDeletion(g)
 		return
 	}
+	defer func() { g.JustSuspended = false }()
+
 	w.checkHealth(g)
 	w.replaceExpiredInstance(g)
 	w.scale(g)
 	w.reconcileWarmPool(g)
 }
 
-// reconcileForcedDeletion terminates the instances of a force-deleted group without waiting for draining or lifecycle hooks. It
-// removes the group once no instance is left.
+// reconcileForcedDeletion terminates the instances of a force-deleted group, and removes the group once no instance is left. The user
+// guide says that this skips termination hooks, but a recording of real AWS shows them (the notes on EC2 in radkawar/stackd).
 func (w *world) reconcileForcedDeletion(g *scalingGroup) {
 	if len(g.Instances) == 0 {
 		w.removeScalingGroup(g)
@@ -44,8 +46,8 @@ func (w *world) reconcileForcedDeletion(g *scalingGroup) {
 	for _, i := range g.Instances {
 		if !i.isTerminating() {
 			w.beginTermination(g, i, "in response to a forced deletion of the group")
+			i.DrainedAt = w.now()
 		}
-		w.terminateEC2Instance(i)
 	}
 }
 
@@ -97,7 +99,9 @@ func (w *world) advancePending(g *scalingGroup, i *groupInstance) {
 	if instance.State != "running" {
 		return
 	}
-	if w.beginActions(g, i, launching) {
+
+	// An attached instance skips the launch hooks (user guide, "Amazon EC2 Auto Scaling lifecycle hooks").
+	if !i.Attached && w.beginActions(g, i, launching) {
 		i.State = "Pending:Wait"
 		w.setActivityStatus(i.ActivityID, "MidLifecycleAction")
 		return
@@ -112,7 +116,10 @@ func (w *world) enterService(g *scalingGroup, i *groupInstance) {
 		w.enterPoolState(g, i)
 		return
 	}
+
+	// Protection begins only now (user guide, "Use instance scale-in protection").
 	i.State, i.InServiceAt = "InService", w.now()
+	i.Protected = i.Protected || g.Protected
 	if g.isProcessActive("AddToLoadBalancer") {
 		for _, arn := range g.TargetARNs {
 			w.registerGroupInstance(arn, i)
@@ -151,6 +158,10 @@ func (w *world) drainConnections(g *scalingGroup, i *groupInstance) {
 			continue
 		}
 		delay := w.deregister(tg, i.ID, 0)
+		if w.region.traits.DeregistersAgain {
+			delay = tg.deregistrationDelay()
+		}
+
 		// Only a running, unimpaired instance has connections to drain.
 		if instance != nil && instance.State == "running" && !instance.Impaired {
 			i.DrainedAt = maxTime(i.DrainedAt, w.now().Add(w.scaled(delay)))
@@ -178,7 +189,9 @@ func (w *world) advanceTerminating(g *scalingGroup, i *groupInstance) {
 	if w.now().Before(i.DrainedAt) {
 		return
 	}
-	if !i.Abandoned && w.beginActions(g, i, terminating) {
+
+	// The hooks also run after an abandoned launch (the notes on EC2 in radkawar/stackd).
+	if w.beginActions(g, i, terminating) {
 		i.State = "Terminating:Wait"
 		w.setActivityStatus(i.ActivityID, "MidLifecycleAction")
 		return
@@ -222,7 +235,9 @@ func (w *world) checkHealth(g *scalingGroup) {
 				i.Health, cause = "Unhealthy", found
 			}
 		}
-		if i.Health == "Unhealthy" && g.isProcessActive("ReplaceUnhealthy") {
+
+		// A suspended Terminate stops this too (user guide, "Suspend and resume a process for an Auto Scaling group").
+		if i.Health == "Unhealthy" && g.isProcessActive("ReplaceUnhealthy") && g.isProcessActive("Terminate") {
 			w.beginTermination(g, i, cause)
 		}
 	}
@@ -281,13 +296,14 @@ func (w *world) findUnhealthyTargets(g *scalingGroup) map[string]bool {
 	return failing
 }
 
-// replaceExpiredInstance replaces one instance that has exceeded the maximum instance lifetime, unless the group is scaling.
+// replaceExpiredInstance replaces one instance that has exceeded the maximum instance lifetime, unless the group is scaling. It spares
+// protected instances (user guide, "Replace Auto Scaling instances based on maximum instance lifetime").
 func (w *world) replaceExpiredInstance(g *scalingGroup) {
 	if g.MaxLifetime == 0 || g.isScaling() {
 		return
 	}
 	for _, i := range g.Instances {
-		if i.State == "InService" && w.now().Sub(i.InServiceAt) >= w.scaled(time.Duration(g.MaxLifetime)*time.Second) {
+		if i.State == "InService" && !i.Protected && w.now().Sub(i.InServiceAt) >= w.scaled(time.Duration(g.MaxLifetime)*time.Second) {
 			w.beginTermination(g, i, "in response to it reaching its max instance lifetime")
 			return
 		}
@@ -298,7 +314,7 @@ func (w *world) replaceExpiredInstance(g *scalingGroup) {
 func (w *world) scale(g *scalingGroup) {
 	have := g.capacity()
 	switch {
-	case have < g.Desired && g.isProcessActive("Launch"):
+	case have < g.Desired && (g.isProcessActive("Launch") || g.JustSuspended):
 		for ; have < g.Desired; have++ {
 			cause := fmt.Sprintf("in response to a difference between desired and actual capacity, increasing the capacity from %d to %d", have, have+1)
 			if !w.takeFromWarmPool(g, cause) && w.addInstance(g, g.Subnets, cause) == nil {

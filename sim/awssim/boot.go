@@ -30,6 +30,7 @@ type Guest struct {
 	Zone         string
 	Image        string // the name of the AMI
 	Profile      string // ARN of the instance profile, or empty
+	Role         string // the name of that profile's role
 	PrivateIP    netip.Addr
 	UserData     []byte            // decoded
 	Tags         map[string]string // of the instance, when it booted

@@ -60,6 +60,7 @@ func (r *Region) newGuest(w *world, i *instance) Guest {
 		Zone:         i.Zone,
 		Image:        i.Image.Name,
 		Profile:      i.Profile,
+		Role:         w.roleOfProfile(i.Profile),
 		PrivateIP:    i.PrivateIP,
 		UserData:     i.userData(),
 		Tags:         maps.Clone(w.Tags[id]),

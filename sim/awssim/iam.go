@@ -31,6 +31,7 @@ var iamOperations = map[string]operation{
 	"AttachRolePolicy":         mutates((*world).attachRolePolicy),
 	"DetachRolePolicy":         mutates((*world).detachRolePolicy),
 	"ListAttachedRolePolicies": reads((*world).listAttachedRolePolicies),
+	"DeletePolicy":             mutates((*world).deleteManagedPolicy),
 	"CreatePolicy":             mutates((*world).createPolicy),
 	"CreatePolicyVersion":      mutates((*world).createPolicyVersion),
 	"SimulatePrincipalPolicy":  reads((*world).simulatePolicy),

@@ -3,6 +3,7 @@ package awssim
 import (
 	"cmp"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -130,6 +131,24 @@ func (w *world) createPolicy(in createPolicyInput) (createPolicyOutput, error) {
 	}
 	w.Policies[arn] = in.PolicyDocument
 	return createPolicyOutput{in.PolicyName, arn}, nil
+}
+
+type deleteManagedPolicyInput struct {
+	PolicyARN string `wire:"PolicyArn"`
+}
+
+func (w *world) deleteManagedPolicy(in deleteManagedPolicyInput) (none, error) {
+	if w.Policies[in.PolicyARN] == "" {
+		return none{}, noSuchEntity("Policy %s was not found.", in.PolicyARN)
+	}
+	for _, r := range w.Roles {
+		if slices.Contains(r.Attached, in.PolicyARN) {
+			return none{}, refuseStatus(http.StatusConflict, "DeleteConflict", "Cannot delete a policy attached to entities.")
+		}
+	}
+
+	delete(w.Policies, in.PolicyARN)
+	return none{}, nil
 }
 
 func checkManagedPolicy(document string) error {

@@ -102,7 +102,7 @@ func (w *world) simulateRequest(permissions policy, q accessRequest) evaluationX
 			e.Decision = "explicitDeny"
 		}
 	}
-	if missingKeys := (members[string]{permissions.missingContextKeys(q)}); q.resource == "*" {
+	if missingKeys := (members[string]{permissions.missingContextKeys(q, e.Decision)}); q.resource == "*" {
 		e.Unsaid = missingKeys
 	} else {
 		e.Named.Members = []namedResultXML{{q.resource, e.Decision, missingKeys}}
@@ -110,13 +110,18 @@ func (w *world) simulateRequest(permissions policy, q accessRequest) evaluationX
 	return e
 }
 
-// missingContextKeys returns the condition keys that the matching statements use but that the request does not provide.
-func (p policy) missingContextKeys(q accessRequest) []string {
+// missingContextKeys returns the condition keys that the matching statements use but that the request does not provide. With an
+// implicit denial, IAM also names those of all other statements (radkawar/stackd, testdata/aws/iam/simulation.json).
+func (p policy) missingContextKeys(q accessRequest, decision string) []string {
 	keys := map[string]bool{}
 	for _, s := range p {
+		if decision != "implicitDeny" && !s.matchesActionAndResource(q) {
+			continue
+		}
+
 		for _, condition := range s.Condition {
 			for key := range condition {
-				if _, known := q.context[strings.ToLower(key)]; !known && s.matchesActionAndResource(q) {
+				if _, known := q.context[strings.ToLower(key)]; !known {
 					keys[key] = true
 				}
 			}

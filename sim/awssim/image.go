@@ -111,6 +111,12 @@ type describeImagesOutput struct {
 }
 
 func (w *world) describeImages(in describeImagesInput) (describeImagesOutput, error) {
+	for _, owner := range in.Owners {
+		if !validOwner.MatchString(owner) {
+			return describeImagesOutput{}, refuse("InvalidUserID.Malformed", "Invalid user id: \"%s\"", owner)
+		}
+	}
+
 	rows := map[string]image{}
 	for _, name := range w.candidateImageNames(in.Filters) {
 		if i, exists := w.publishedImage(name); exists && isOwnedBy(i, in.Owners) {
@@ -165,6 +171,9 @@ func (w *world) publishedImage(name string) (image, bool) {
 	i, exists := namedImage(name)
 	return i, exists && !slices.Contains(w.region.catalog.Deregistered, i.ID)
 }
+
+// validOwner matches an account, and EC2's own aliases (API reference, DescribeImages).
+var validOwner = regexp.MustCompile(`^(\d{12}|self|amazon|aws-marketplace|aws-backup-vault)$`)
 
 // ownerAliases maps the owner aliases that DescribeImages accepts to account IDs.
 var ownerAliases = map[string]string{"amazon": "137112412989"}

@@ -232,3 +232,13 @@ func (w *world) instanceProfileXML(p *instanceProfile) instanceProfileXML {
 	}
 	return x
 }
+
+// roleOfProfile returns the name of the role in the instance profile with an ARN, or "".
+func (w *world) roleOfProfile(arn string) string {
+	for _, profile := range w.InstanceProfiles {
+		if profile.ARN == arn {
+			return profile.Role
+		}
+	}
+	return ""
+}

@@ -64,9 +64,12 @@ type getQuotaOutput struct{ Quota quotaJSON }
 
 type quotaJSON struct {
 	ServiceCode, QuotaCode, QuotaArn, QuotaName, Unit string
-	Value                                             float64
+	Value                                             *float64    `json:",omitempty"`
+	ErrorReason                                       *quotaError `json:",omitempty"`
 	Adjustable, GlobalQuota                           bool
 }
+
+type quotaError struct{ ErrorCode, ErrorMessage string }
 
 // getServiceQuota returns the value from [Region.SetQuotas], or else AWS's default.
 func (w *world) getServiceQuota(in getQuotaInput) (getQuotaOutput, error) {
@@ -74,7 +77,22 @@ func (w *world) getServiceQuota(in getQuotaInput) (getQuotaOutput, error) {
 	if _, exists := defaultQuotas[name]; !exists {
 		return getQuotaOutput{}, refuseStatus(400, "NoSuchResourceException", "The request failed because the specified quota doesn't exist.")
 	}
-	return w.quotaOutput(name, w.quotaOf(name)), nil
+	out := w.quotaOutput(name, w.quotaOf(name))
+	if name != loadBalancerQuota {
+		return out, nil
+	}
+
+	// Service Quotas asks Elastic Load Balancing with the caller's permissions (hashicorp/terraform-provider-aws, issue 19719).
+	permissions, err := w.permissionsOfKey(w.region.currentCall.KeyID)
+	if err != nil {
+		return getQuotaOutput{}, err
+	}
+	request := w.newAccessRequest("elasticloadbalancing:DescribeAccountLimits", iamResource{arn: "*"})
+	if denial := w.checkAccess(permissions, []accessRequest{request}); denial != nil {
+		out.Quota.Value = nil
+		out.Quota.ErrorReason = &quotaError{ErrorCode: "DEPENDENCY_ACCESS_DENIED_ERROR", ErrorMessage: asAPIError(denial).Message}
+	}
+	return out, nil
 }
 
 func (w *world) getDefaultQuota(in getQuotaInput) (getQuotaOutput, error) {
@@ -88,7 +106,7 @@ func (w *world) getDefaultQuota(in getQuotaInput) (getQuotaOutput, error) {
 
 func (w *world) quotaOutput(name quotaName, q quota) getQuotaOutput {
 	return getQuotaOutput{quotaJSON{
-		ServiceCode: name.service, QuotaCode: name.code, QuotaName: q.label, Unit: "None", Value: q.value, Adjustable: true,
+		ServiceCode: name.service, QuotaCode: name.code, QuotaName: q.label, Unit: "None", Value: &q.value, Adjustable: true,
 		QuotaArn: "arn:aws:servicequotas:" + w.region.cfg.Region + ":" + w.account() + ":" + name.service + "/" + name.code,
 	}}
 }

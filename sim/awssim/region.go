@@ -198,6 +198,12 @@ var errNoResponse = errors.New("connection closed without an answer")
 // serve finds the service and the operation, applies any injected fault, and runs the operation.
 func (r *Region) serve(req *http.Request, body []byte) (response, error) {
 	name, err := r.signedService(req)
+
+	// The token is the only proof in this request, and the SDK does not sign it (API reference, AssumeRoleWithWebIdentity).
+	if name == "" && bytes.HasPrefix(body, []byte("Action=AssumeRoleWithWebIdentity&")) {
+		name, err = "sts", nil
+	}
+
 	svc, known := services[name]
 	if !known {
 		svc.protocol = awsQuery{}

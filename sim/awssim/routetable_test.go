@@ -115,9 +115,7 @@ func TestClientTokensMakeCreatingIdempotent(t *testing.T) {
 	call(create("a", other)).wantCode(t, "IdempotentParameterMismatch")
 
 	call(w.ec2.DeleteRouteTable(ctx, &ec2.DeleteRouteTableInput{RouteTableId: &first})).must(t)
-	if recreated := *call(create("a", vpc)).must(t).RouteTable.RouteTableId; recreated == first {
-		t.Errorf("the token returned the deleted route table %s, want a new one", first)
-	}
+	call(create("a", vpc)).wantCode(t, "IdempotentParameterMismatch")
 }
 
 func TestNATGatewayIsCreatedAndDeletedAsynchronously(t *testing.T) {

@@ -123,8 +123,7 @@ func (w *world) deregisterTargets(in targetsInput) (none, error) {
 // deregister starts draining the targets with the given ID and port, or with any port if port is 0. Like AWS, it ignores
 // unknown targets. It returns how long draining takes.
 func (w *world) deregister(g *targetGroup, id string, port int) time.Duration {
-	seconds, _ := strconv.Atoi(g.Attributes["deregistration_delay.timeout_seconds"])
-	delay := time.Duration(seconds) * time.Second
+	delay := g.deregistrationDelay()
 	found := false
 	for _, t := range g.Targets {
 		if t.ID != id || (port != 0 && t.Port != port) || t.State == targetDraining {
@@ -138,6 +137,11 @@ func (w *world) deregister(g *targetGroup, id string, port int) time.Duration {
 		delay = 0
 	}
 	return delay
+}
+
+func (g *targetGroup) deregistrationDelay() time.Duration {
+	seconds, _ := strconv.Atoi(g.Attributes["deregistration_delay.timeout_seconds"])
+	return time.Duration(seconds) * time.Second
 }
 
 // removeDrainedTarget removes a target after draining, unless it was registered again meanwhile.

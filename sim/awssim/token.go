@@ -11,8 +11,8 @@ type tokenUse struct {
 }
 
 // once makes a create call idempotent, as AWS does. A repeated token with the same parameters returns the original object
-// and changes nothing. With other parameters, the call is rejected. A token whose object was deleted counts as new. in is
-// the decoded request, and token may be empty. create returns the ID of the new object.
+// and changes nothing. With other parameters, the call is rejected. A token whose object was deleted counts as new, but
+// for a route table. in is the decoded request, and token may be empty. create returns the ID of the new object.
 func once[T any](w *world, operation, token string, in any, rows map[string]T, create func() (string, error)) (T, error) {
 	exists := func(id string) bool { _, e := rows[id]; return e }
 	id, err := w.once(operation, token, in, exists, create)
@@ -29,8 +29,10 @@ func (w *world) once(operation, token string, in any, exists func(id string) boo
 		return "", err
 	}
 	key := operation + "/" + token
-	if use, used := w.Tokens[key]; used && exists(use.ID) {
-		if use.Request != string(request) {
+
+	// A recording of real AWS shows the mismatch for a deleted route table (radkawar/stackd, testdata/aws/ec2).
+	if use, used := w.Tokens[key]; used && (exists(use.ID) || operation == "CreateRouteTable") {
+		if use.Request != string(request) || !exists(use.ID) {
 			return "", refuse("IdempotentParameterMismatch",
 				"The client token %s has been used with different parameters", token)
 		}

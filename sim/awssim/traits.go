@@ -23,6 +23,17 @@ type Traits struct {
 	ForeignBuckets []string
 	// ALBAddresses is the number of public addresses that AWS manages for Application Load Balancers. No quota applies to them.
 	ALBAddresses int
+
+	// It is unknown whether Auto Scaling has the remaining traits. make e2e-aws finds out.
+
+	// DeregistersAgain makes a termination wait for the deregistration delay, although the instance has left its target groups.
+	DeregistersAgain bool
+	// LaunchesAfterSuspension lets a group carry out the launches that are due when its Launch process is suspended.
+	LaunchesAfterSuspension bool
+	// SecondTerminationDecrements lowers the desired capacity also for an instance that is terminating already.
+	SecondTerminationDecrements bool
+	// SuspensionStopsTerminations refuses TerminateInstanceInAutoScalingGroup while the Terminate process is suspended.
+	SuspensionStopsTerminations bool
 }
 
 // UsualDelays are AWS's typical delays. The demo and the chaos suite use them.

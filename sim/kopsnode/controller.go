@@ -34,7 +34,7 @@ type bootstrapResponse struct {
 }
 
 // authPrefix starts the Authorization header of a worker. A real worker appends a signed STS request. The simulated region
-// checks no signatures, so a simulated worker appends its instance ID.
+// checks no signatures, so a simulated worker appends its instance ID and its role.
 const authPrefix = "x-aws-sts "
 
 // controllerHandler simulates kops-controller. It reads the state store on behalf of workers, which have no access to it.
@@ -50,8 +50,9 @@ func (n *node) controllerHandler() http.Handler {
 }
 
 func (n *node) serveBootstrap(w http.ResponseWriter, r *http.Request) {
-	group, known := n.instanceGroupOf(strings.TrimPrefix(r.Header.Get("Authorization"), authPrefix))
-	if !known {
+	instance, role, _ := strings.Cut(strings.TrimPrefix(r.Header.Get("Authorization"), authPrefix), " ")
+	group, known := n.instanceGroupOf(instance)
+	if !known || !n.kubernetes.Admits(role) {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
@@ -152,7 +153,7 @@ func (n *node) postBootstrap(ctx context.Context, client *http.Client, server st
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Authorization", authPrefix+n.host.InstanceID)
+	request.Header.Set("Authorization", authPrefix+n.host.InstanceID+" "+n.host.Role)
 	return client.Do(request)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
 // kops-controller asks EC2 about each worker under the region's lock. If that costs more with every instance, the requests of a
@@ -19,7 +20,7 @@ import (
 func TestBootstrapCostDoesNotGrowWithTheRegion(t *testing.T) {
 	countAllocations := func(instances int) float64 {
 		guest := bootInstances(t, instances)[0]
-		controller := &node{host: guest}
+		controller := &node{host: guest, kubernetes: kubesim.New(kubesim.Config{}).AddNode(kubesim.Machine{})}
 
 		return testing.AllocsPerRun(5, func() {
 			body := strings.NewReader(`{"apiVersion": "` + bootstrapVersion + `"}`)

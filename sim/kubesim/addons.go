@@ -45,6 +45,7 @@ type installedAddon struct {
 	version    addonVersion
 	workloads  []string    // its DaemonSets and Deployments, as NAMESPACE/NAME
 	daemonSets []daemonSet // the DaemonSets that get pods in the simulation
+	nodeRoles  []string    // the IAM roles that kops-controller is to admit
 	broken     bool        // see Faults.BreakAddons
 }
 
@@ -89,7 +90,7 @@ func (n *Node) ApplyChannel() error {
 }
 
 func (c *Cluster) installAddon(spec addonSpec, version addonVersion, manifest []byte) {
-	addon := &installedAddon{namespace: cmp.Or(spec.Namespace, metav1.NamespaceSystem), version: version}
+	addon := &installedAddon{namespace: cmp.Or(spec.Namespace, metav1.NamespaceSystem), version: version, nodeRoles: parseNodeRoles(manifest)}
 	for document := range strings.SplitSeq(string(manifest), "\n---\n") {
 		addon.addWorkload(document)
 	}
@@ -100,6 +101,8 @@ func (c *Cluster) installAddon(spec addonSpec, version addonVersion, manifest []
 		}
 	}
 	c.addons[spec.Name] = addon
+	c.addonsUpdatedAt = c.config.Now()
+	c.startControllers()
 }
 
 // addWorkload records a document of the addon's manifest if it is a DaemonSet or a Deployment.
@@ -154,7 +157,7 @@ func (c *Cluster) namespaces() map[string]*corev1.Namespace {
 		}
 		return all[name]
 	}
-	ensure(metav1.NamespaceSystem)
+	ensure(metav1.NamespaceSystem).ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "channels", Time: new(metav1.NewTime(c.addonsUpdatedAt))}}
 	for name, addon := range c.addons {
 		value, _ := json.Marshal(addon.version) // strings and a number cannot fail
 		metav1.SetMetaDataAnnotation(&ensure(addon.namespace).ObjectMeta, "addons.k8s.io/"+name, string(value))

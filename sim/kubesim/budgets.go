@@ -98,6 +98,10 @@ func (c *Cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.Pod
 
 // evictPod deletes a pod unless a budget forbids it.
 func (c *Cluster) evictPod(r request) (runtime.Object, *apierrors.StatusError) {
+	if c.restartController(r.key()) {
+		return newSuccess(), nil
+	}
+
 	p := c.pods.byKey[r.key()]
 	if p == nil {
 		return nil, notFound("pods", r.name())

@@ -71,8 +71,9 @@ type Cluster struct {
 	// appliedSets are the DaemonSets of [Cluster.ApplyDaemonSet].
 	appliedSets map[string]daemonSet
 
-	addons  map[string]*installedAddon // by name
-	channel []byte                     // the bootstrap channel that was last applied in full
+	addons          map[string]*installedAddon // by name
+	addonsUpdatedAt time.Time
+	channel         []byte // the bootstrap channel that was last applied in full
 }
 
 // New returns a cluster without nodes.

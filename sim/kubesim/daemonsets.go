@@ -132,7 +132,8 @@ func (c *Cluster) listDaemonSets(r request) (runtime.Object, *apierrors.StatusEr
 }
 
 func (c *Cluster) getDaemonSet(r request) (runtime.Object, *apierrors.StatusError) {
-	for _, set := range c.daemonSets() {
+	// A drain evicts the pod of a DaemonSet that it cannot find.
+	for _, set := range append(c.daemonSets(), newDaemonSet(metav1.NamespaceSystem, controllerName)) {
 		if set.key() == r.key() {
 			return new(set.object()), nil
 		}

@@ -2,8 +2,13 @@ package kubesim
 
 import (
 	"maps"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // LabelTagPrefix begins the key of each tag that kops derives from a node label.
@@ -58,4 +63,72 @@ func (c *Cluster) labelReportingNodes() {
 			c.labelFromTags(n)
 		}
 	}
+}
+
+// A controllerPod is the pod of kops-controller on one control-plane node.
+type controllerPod struct {
+	created time.Time
+	// roles are those that its ConfigMap had when it started (cmd/kops-controller/main.go reads the file once).
+	roles []string
+}
+
+const (
+	controllerName  = "kops-controller"
+	controllerAddon = controllerName + ".addons.k8s.io"
+)
+
+var nodesRoles = regexp.MustCompile(`"nodesRoles":\[(.*?)\]`)
+
+// parseNodeRoles returns the roles that kops-controller's addon lists.
+func parseNodeRoles(manifest []byte) []string {
+	match := nodesRoles.FindSubmatch(manifest)
+	if match == nil {
+		return nil
+	}
+	return strings.Split(strings.ReplaceAll(string(match[1]), `"`, ""), ",")
+}
+
+// startControllers gives each control-plane node that has none a pod of kops-controller. The DaemonSet's strategy is OnDelete, so an
+// update of the addon leaves the others alone.
+func (c *Cluster) startControllers() {
+	addon := c.addons[controllerAddon]
+	for _, name := range c.controlPlane {
+		if n := c.nodes[name]; addon != nil && n != nil && n.controller == nil {
+			n.controller = &controllerPod{created: c.config.Now(), roles: addon.nodeRoles}
+		}
+	}
+}
+
+// restartController replaces a pod of kops-controller, given as NAMESPACE/NAME. It returns false for any other pod.
+func (c *Cluster) restartController(pod string) bool {
+	node, isController := strings.CutPrefix(pod, metav1.NamespaceSystem+"/"+controllerName+"-")
+	if !isController || c.nodes[node] == nil {
+		return false
+	}
+
+	c.nodes[node].controller = nil
+	c.startControllers()
+	return true
+}
+
+// renderController returns the node's pod of kops-controller. Only one that was restarted takes time to become ready.
+func (c *Cluster) renderController(n *Node) corev1.Pod {
+	set := newDaemonSet(metav1.NamespaceSystem, controllerName)
+	node := c.objects[n.name()]
+	pod := nodePod(node, set.name, set.container, clusterCritical, controllerRef("apps/v1", "DaemonSet", set.name, set.uid()))
+	pod.CreationTimestamp = metav1.NewTime(n.controller.created)
+
+	started := n.controller.created.Add(c.config.RealDuration(podStartup))
+	isRestarted := n.controller.created.After(c.addonsUpdatedAt) && node.CreationTimestamp.Time.Before(c.addonsUpdatedAt)
+	if isRestarted && c.config.Now().Before(started) {
+		return n.withStatus(pod, podStarting, n.controller.created)
+	}
+	return n.withStatus(pod, podReady, n.controller.created)
+}
+
+// Admits reports whether the kops-controller on this control-plane node lets an instance with an IAM role join.
+func (n *Node) Admits(role string) bool {
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
+	return n.controller == nil || slices.Contains(n.controller.roles, role)
 }

@@ -39,6 +39,8 @@ type Node struct {
 	identifiedAt time.Time
 	// labeledAt has the time at which each label got its value, if that was after the Node had registered.
 	labeledAt map[string]time.Time
+	// controller is nil on a worker, and until the addon is installed.
+	controller *controllerPod
 }
 
 // AddNode starts the software of an instance, without checking its boot files as [Cluster.Join] does. The API does not list the
@@ -67,6 +69,7 @@ func (n *Node) Register() {
 		clear(n.labeledAt)
 		c.objects[n.name()] = n.newNodeObject()
 	}
+	c.startControllers()
 }
 
 // SetKubelet starts or stops the kubelet. While it is down, the node's Ready condition is Unknown and its pods are not ready.

@@ -163,6 +163,9 @@ func (c *Cluster) appendSystemPods(list []corev1.Pod, n *Node, sets []daemonSet)
 		}
 		add(staticPod(node, "kube-controller-manager"), state)
 	}
+	if n.controller != nil {
+		list = append(list, c.renderController(n))
+	}
 	for _, set := range sets {
 		if set.selects(node) {
 			list = append(list, c.renderDaemonPod(set, n))

@@ -28,7 +28,7 @@ func TestThePageOfALargeClusterStaysShort(t *testing.T) {
 	board.SetHead(head, map[string]manifests.Unit{clusterName: {Clusters: []desired.Cluster{{Name: clusterName}}}})
 
 	site := httptest.NewServer(web.Handler(web.Config{
-		Health:  web.NewHealth(t.TempDir(), 0),
+		Health:  web.NewHealth(t.TempDir()),
 		Board:   board,
 		Plans:   web.NewPlans(t.TempDir(), log),
 		Metrics: http.NotFoundHandler(),

@@ -64,6 +64,7 @@ var scenarios = []scenario{
 	{name: "labels", run: (*cluster).testLabels, withClients: true},
 	{name: "reboot", run: (*cluster).testReboot},     // a reboot drains nothing, so requests may fail
 	{name: "requests", run: (*cluster).testRequests}, // its clients are stricter
+	{name: "instance-profile", run: (*cluster).testInstanceProfile, withClients: true},
 	{name: "bad-worker-image", run: (*cluster).testBadWorkerImage, withClients: true},
 	{name: "bad-controller-manager-flag", run: (*cluster).testBadControllerManagerFlag, withClients: true},
 	{name: "key-rotation", run: (*cluster).testKeyRotation}, // it restarts the clients with new credentials
@@ -104,6 +105,34 @@ func (c *cluster) testUpgrade(t *testing.T) {
 	}
 	if versions := c.run(t, "kubectl version"); !strings.Contains(versions, "Server Version: v"+newVersion) {
 		t.Errorf("the API server was not upgraded:\n%s", versions)
+	}
+}
+
+// testInstanceProfile gives the workers a role that the running kops-controller does not know.
+func (c *cluster) testInstanceProfile(t *testing.T) {
+	const trust = `{"Statement": [{"Effect": "Allow", "Principal": {"Service": "ec2.amazonaws.com"}, "Action": "sts:AssumeRole"}]}`
+	c.run(t, "aws iam create-role --region us-east-1 --role-name jobs-role --assume-role-policy-document '"+trust+"'")
+
+	// kops never writes this tag, but reports a change for as long as it is missing.
+	const tag = "Key=kubernetes.io/cluster/ha.example.com,Value=shared"
+	c.run(t, "aws iam create-instance-profile --region us-east-1 --instance-profile-name jobs --tags "+tag)
+	c.run(t, "aws iam add-role-to-instance-profile --region us-east-1 --instance-profile-name jobs --role-name jobs-role")
+	controlPlane := c.nodes(t, "control-plane")
+	workers := c.nodes(t, "node")
+
+	c.spec.WorkerProfile = "jobs"
+	c.commit(t, c.spec, "Give the workers a role of their own")
+	c.awaitStatus(t, `^success: `)
+	c.validate(t)
+
+	if replaced := subtract(workers, c.nodes(t, "node")); len(replaced) != len(workers) {
+		t.Errorf("of the workers %v, only %v were replaced", workers, replaced)
+	}
+	if diff := cmp.Diff(controlPlane, c.nodes(t, "control-plane")); diff != "" {
+		t.Errorf("control-plane nodes were replaced (-before +after):\n%s", diff)
+	}
+	if update := c.run(t, "kops update cluster"); !strings.Contains(update, "No changes need to be applied") {
+		t.Errorf("kops would change something:\n%s", update)
 	}
 }
 

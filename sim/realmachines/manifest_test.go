@@ -30,6 +30,8 @@ type clusterSpec struct {
 	Team string
 	// Hooked adds a group of one worker, with a hook that only nodeup starts. HoldHooked keeps its node from being replaced.
 	Hooked, HoldHooked bool
+	// WorkerProfile is the name of the workers' own instance profile, unless it is empty.
+	WorkerProfile string
 	// Moved is set if spareZone has a subnet, and hosts the etcd members that are named after lostZone.
 	Moved bool
 	// Drift is the value of quorate.dev/drift, unless it is empty.

@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -61,8 +60,8 @@ func newEnvironment(t *testing.T) *environment {
 		runEtcd = e.attachDevices
 	}
 	e.host.sidecar = func(ctx context.Context, m *instance) {
-		// kops names a role like its instance profile. kops-controller identifies a worker by this ARN.
-		e.region.SetPrincipal(m.accessKeyID(), "arn:aws:sts::123456789012:assumed-role/"+path.Base(m.Profile)+"/"+m.InstanceID)
+		// kops-controller identifies a worker by this ARN.
+		e.region.SetPrincipal(m.accessKeyID(), "arn:aws:sts::123456789012:assumed-role/"+m.Role+"/"+m.InstanceID)
 		if !m.isControlPlane() {
 			return
 		}

@@ -102,6 +102,9 @@ type Provider struct {
 	*Accounts
 	connector *connector
 
+	// foundKops has the clusters for which [Provider.CheckKops] has succeeded.
+	foundKops sync.Map
+
 	// kopsMu guards renderer and registries, which are nil until kops is first needed.
 	kopsMu     sync.Mutex
 	renderer   *rendering.Renderer

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
 )
@@ -50,7 +52,7 @@ func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 func checkSandbox(context.Context) []findings.Finding {
 	if err := kopsbin.CheckSandbox(); err != nil {
 		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(),
-			"run the service on Linux 5.13 or later with Landlock")
+			"use Linux 5.13 or later with Landlock, and a seccomp profile that allows it, as RuntimeDefault does")
 	}
 	return okFinding("the kernel confines kops")
 }
@@ -61,8 +63,11 @@ func (d *doctor) storedKopsVersion(ctx context.Context) (string, error) {
 	if d.aws == nil {
 		return "", errors.New("it needs credentials")
 	}
+	return readKopsVersion(ctx, d.aws.stores, d.cluster)
+}
 
-	store, err := d.aws.stores.Open(ctx, d.cluster.ConfigBase)
+func readKopsVersion(ctx context.Context, stores *kopsstore.Buckets, cluster desired.Cluster) (string, error) {
+	store, err := stores.Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return "", err
 	}

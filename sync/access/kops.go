@@ -154,3 +154,31 @@ func (a *Accounts) lookupAccount(ctx context.Context, api *sts.Client, cluster s
 		return bootfiles.Account{ID: caller.AccountID, Partition: caller.Partition}, nil
 	})
 }
+
+// CheckKops returns an error unless the kops that a cluster needs is available. For the zero cluster, that is the default kops. It
+// remembers a success, because the check reads the state store.
+func (p *Provider) CheckKops(ctx context.Context, cluster desired.Cluster) (err error) {
+	key := cluster.Name + " " + cluster.Policy.KopsVersion
+	env := p.cfg.Environment
+	if _, wasFound := p.foundKops.Load(key); wasFound || env.Renderer != nil || env.Kops != nil {
+		return nil
+	}
+
+	var stored string
+	if cluster.Name != "" {
+		if stored, err = readKopsVersion(ctx, p.Buckets(cluster), cluster); err != nil {
+			return fmt.Errorf("read the version of kops from the state store: %w", err)
+		}
+	}
+
+	version, err := cluster.ChooseKopsVersion(stored)
+	if err != nil {
+		return err
+	}
+	if _, err := FindKops(ctx, version); err != nil {
+		return err
+	}
+
+	p.foundKops.Store(key, true)
+	return nil
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/watchdog"
@@ -28,7 +29,14 @@ const (
 	// standbysFile is in the S3 folder of the leader's documents, so that writing it proves that a standby may also write the
 	// other documents.
 	standbysFile = "standbys.json"
+	// failuresFile has the [leaderFailures].
+	failuresFile = "leader-failures.json"
 )
+
+// leaderFailures has the names of the checks that fail for the leader.
+type leaderFailures struct {
+	Checks []string `json:"checks"`
+}
 
 // A Check tests the dependencies that a service needs in order to work. It maps the name of each dependency, such as
 // "repository", to an error, or to nil if the dependency works. Names must mean the same in all services.
@@ -56,6 +64,8 @@ type monitor struct {
 	storeFailures int
 	// roundsOutperformed counts the consecutive rounds in which a standby reported that it is healthier.
 	roundsOutperformed int
+	// published is what this leader has last written to failuresFile, or nil.
+	published *[]string
 }
 
 // run checks once per round whether to resign, until the term ends.
@@ -125,7 +135,14 @@ func (m *monitor) compareWithStandbys(ctx context.Context, reports map[string]st
 		return nil
 	}
 
+	// With these, a new standby can tell a broken cluster from a mistake in its own settings.
 	own := m.check(ctx)
+	if failures := listFailures(own); m.published == nil || !slices.Equal(*m.published, failures) {
+		if err := state.Put(ctx, m.term.store, failuresFile, leaderFailures{Checks: failures}); err == nil {
+			m.published = &failures
+		}
+	}
+
 	for _, report := range reports {
 		if reason := report.findAdvantage(own); reason != nil {
 			m.roundsOutperformed++

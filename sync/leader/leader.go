@@ -10,6 +10,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,7 +34,7 @@ type Config struct {
 	StateDir string
 	// Open opens the .quorate folder of a state store.
 	Open func(context.Context, Location) (kopsstore.Notes, error)
-	// OnStandby is called while another service leads. reason says why this service is not ready; it is empty if it is ready.
+	// OnStandby is called while this service does not lead. reason is empty if another service is known to.
 	OnStandby func(reason string)
 	Log       *slog.Logger
 }
@@ -47,6 +48,8 @@ type Candidacy struct {
 	Locations func(context.Context) (map[string]Location, error)
 	// Check is run while this service is a standby.
 	Check Check
+	// OnCheck gets the results of a standby's check, and the names of those that fail for the leader too.
+	OnCheck func(results map[string]error, failsForLeader []string)
 }
 
 // An Elector takes part in the election for one service. It is safe for concurrent use.
@@ -69,17 +72,19 @@ type Elector struct {
 	acquireMu sync.Mutex
 
 	mu sync.Mutex
-	// currentLease is nil in a term whose leader is unknown, and leaderErr then says why. In such a term the service may post
-	// statuses, but must not change anything.
+	// currentLease is nil in a term whose leader is unknown, and leaderErr then says why. In such a term the service must not
+	// change anything.
 	currentLease *lease.Lease
 	leaderErr    error
 	// nextLease is a lease that was won while the leader was unknown. The next term starts with it.
 	nextLease *lease.Lease
-	// sawLeader is set if another service may still lead. While the lease cannot be read, this service then only monitors.
+	// sawLeader is set if another service is known to have led.
 	sawLeader bool
 	deposed   bool
 	// acquireDelay is how long this service leaves a free lease to others, because a check failed or because it resigned.
 	acquireDelay time.Duration
+	// isNew is set until this service has led, or has run the check of a standby.
+	isNew bool
 	// lastLoggedKey identifies the last standby reason that was logged.
 	lastLoggedKey string
 	endTerm       context.CancelFunc
@@ -87,7 +92,7 @@ type Elector struct {
 
 // New returns an Elector. It makes no network call.
 func New(cfg Config) *Elector {
-	return &Elector{cfg: cfg, id: rand.Text(), Web: Proxy{secret: rand.Text()}}
+	return &Elector{cfg: cfg, id: rand.Text(), Web: Proxy{secret: rand.Text()}, isNew: true}
 }
 
 // retriesPerLease is how often per lease time a standby tries again to read the lease after an error.
@@ -109,7 +114,7 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 	defer stopReporting()
 	startReporting := sync.OnceFunc(func() {
 		store := e.newStateStore()
-		reporter.Go(func() { e.reportAsStandby(reporting, store, candidacy.Check) })
+		reporter.Go(func() { e.reportAsStandby(reporting, store, candidacy) })
 	})
 
 	var leaderSeenAt time.Time
@@ -275,12 +280,24 @@ func (e *Elector) Lease() (*lease.Lease, error) {
 	return nil, condition.Fail(why)
 }
 
-// OnlyMonitors reports whether the leader is unknown, and may be another service. This one then observes health and sends
-// notifications, because a duplicate is better than none. It must not replace the leader's statuses with its own errors.
+// OnlyMonitors reports whether this service cannot read the lease, so that another may lead. It then observes health and sends
+// notifications, because a duplicate is better than none. It posts nothing: a new pod with a wrong role would turn all statuses red.
+//
+// Without a state store no service can have the lease. Then each one posts, or the first cluster could not be reviewed.
 func (e *Elector) OnlyMonitors() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.sawLeader
+
+	mayBeHeld := e.leaderErr != nil && !lacksStore(e.leaderErr)
+	return e.currentLease == nil && (e.sawLeader || mayBeHeld)
+}
+
+// lacksStore reports whether an error says that no state store exists.
+func lacksStore(err error) bool {
+	if joined, isJoined := err.(interface{ Unwrap() []error }); isJoined {
+		return !slices.ContainsFunc(joined.Unwrap(), func(part error) bool { return !lacksStore(part) })
+	}
+	return errors.Is(err, errNoStore) || awscall.Code(err) == "NoSuchBucket"
 }
 
 // MayPost reports whether this service may write statuses and comments to the Git host.

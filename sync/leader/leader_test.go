@@ -42,7 +42,8 @@ type service struct {
 	// broken has the dependencies that fail for this service: "git", "aws", "s3", or "state" (all of S3 except the lease).
 	broken sync.Map
 	// storeWarnings counts the log lines about an unusable state store.
-	storeWarnings atomic.Int32
+	storeWarnings  atomic.Int32
+	failsForLeader atomic.Pointer[[]string]
 }
 
 // Write receives the service's log.
@@ -85,6 +86,10 @@ func (s *service) check(context.Context) map[string]error {
 	return map[string]error{"git": s.failure("git"), "aws": s.failure("aws")}
 }
 
+func (s *service) onCheck(_ map[string]error, failsForLeader []string) {
+	s.failsForLeader.Store(&failsForLeader)
+}
+
 func (e *election) start(name, dir string, broken ...string) *service {
 	s := &service{name: name, Notes: &e.bucket}
 	for _, dependency := range broken {
@@ -94,7 +99,7 @@ func (e *election) start(name, dir string, broken ...string) *service {
 		Identity: lease.Holder{Host: name}, LeaseTime: lease.DefaultDuration, Now: time.Now, StateDir: dir, OnStandby: func(string) {}, Log: slog.New(slog.NewTextHandler(s, nil)),
 		Open: func(context.Context, Location) (kopsstore.Notes, error) { return s, nil },
 	})
-	candidacy := Candidacy{Source: "repo", Check: s.check, Locations: func(context.Context) (map[string]Location, error) {
+	candidacy := Candidacy{Source: "repo", Check: s.check, OnCheck: s.onCheck, Locations: func(context.Context) (map[string]Location, error) {
 		if err := s.failure("git"); err != nil {
 			return map[string]Location{}, err
 		}
@@ -292,6 +297,37 @@ func TestClustersAreMonitoredWhileS3IsDownForAll(t *testing.T) {
 	})
 }
 
+func TestAReplicaThatNeverSawTheLeasePostsNothing(t *testing.T) {
+	runElection(t, func(t *testing.T, e *election) {
+		e.start("leader", t.TempDir())
+		blind := e.start("blind", t.TempDir(), "s3")
+
+		e.expectTerms("leader")
+		if !blind.OnlyMonitors() {
+			t.Error("the replica does not monitor the clusters, so no one might be notified")
+		}
+	})
+}
+
+func TestAStandbyLearnsWhatFailsForTheLeaderToo(t *testing.T) {
+	runElection(t, func(t *testing.T, e *election) {
+		leader := e.start("leader", t.TempDir(), "aws")
+		standby := e.start("standby", t.TempDir(), "aws")
+		standby.broken.Store("git", true)
+
+		e.expectTerms("leader")
+		if got := *standby.failsForLeader.Load(); !slices.Equal(got, []string{"aws"}) {
+			t.Errorf("the standby has learned %q, want only aws", got)
+		}
+
+		leader.broken.Clear()
+		e.expectTerms("leader")
+		if got := *standby.failsForLeader.Load(); len(got) > 0 {
+			t.Errorf("after the leader's recovery, the standby has learned %q, want nothing", got)
+		}
+	})
+}
+
 func TestRestartFindsTheLeaseWithoutGit(t *testing.T) {
 	runElection(t, func(t *testing.T, e *election) {
 		dir := t.TempDir()
@@ -324,5 +360,20 @@ func TestLeaderStopsWhenItsStateWasTakenOver(t *testing.T) {
 			t.Fatal(err)
 		}
 		e.expectTerms("a", "a")
+	})
+}
+
+// In an upgrade, the leader's successor starts within a second, and may have a wrong token.
+func TestANewProcessLeavesAReleasedLeaseToTheStandby(t *testing.T) {
+	runElection(t, func(t *testing.T, e *election) {
+		dir := t.TempDir()
+		old := e.start("old", dir)
+		e.start("standby", t.TempDir())
+		e.expectTerms("old")
+
+		old.stop()
+		e.start("upgraded", dir, "git")
+
+		e.expectTerms("old", "standby")
 	})
 }

@@ -37,13 +37,13 @@ func (r standbyReport) findAdvantage(leader map[string]error) (reason error) {
 }
 
 // reportAsStandby runs the check once per round and writes the result for the leader, until ctx ends.
-func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check Check) {
+func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, candidacy Candidacy) {
 	ctx, task := watchdog.Begin(ctx, "standby check")
 	defer task.End()
 
 	for {
 		watchdog.Heartbeat(ctx)
-		results := check(ctx)
+		results := candidacy.Check(ctx)
 		if ctx.Err() != nil {
 			return
 		}
@@ -51,6 +51,13 @@ func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check
 		if err := e.writeStandbyReport(ctx, store, results); err != nil && ctx.Err() == nil {
 			e.cfg.Log.Debug("cannot tell the leader that this standby is ready", "error", err)
 		}
+
+		var ofLeader leaderFailures
+		if len(listFailures(results)) > 0 {
+			ofLeader, _, _ = state.Get[leaderFailures](ctx, store, failuresFile) // without them, no failure is excused
+		}
+		candidacy.OnCheck(results, ofLeader.Checks)
+
 		if !sleep(ctx, e.roundDuration()) {
 			return
 		}
@@ -72,6 +79,7 @@ func (e *Elector) writeStandbyReport(ctx context.Context, store *state.Store, re
 
 	e.mu.Lock()
 	e.acquireDelay = delay
+	e.isNew = false
 	e.mu.Unlock()
 
 	return state.Update(ctx, store, standbysFile, func(all *map[string]standbyReport) error {
@@ -84,10 +92,26 @@ func (e *Elector) writeStandbyReport(ctx context.Context, store *state.Store, re
 }
 
 // delayAcquire waits if this service has failed a check or has resigned, so that healthier services can take a free lease first.
-func (e *Elector) delayAcquire(ctx context.Context, _ lease.Record) error {
+//
+// So does a new service, if the lease was released and there has been a standby. In an upgrade, the leader's successor starts before the
+// standby has looked again. With a wrong digest of kops, it would lead for long enough to turn all statuses red.
+func (e *Elector) delayAcquire(ctx context.Context, last lease.Record) error {
 	e.mu.Lock()
 	delay := e.acquireDelay
+	isNew := e.isNew
 	e.mu.Unlock()
+
+	if isNew && last.Released {
+		if _, hadStandby, _ := state.Get[leaderFailures](ctx, e.newStateStore(), failuresFile); hadStandby {
+			delay = e.roundDuration()
+		}
+	}
+
 	sleep(ctx, delay)
 	return ctx.Err()
+}
+
+// listFailures returns the sorted names of the checks that have failed.
+func listFailures(results map[string]error) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(results)), func(name string) bool { return results[name] == nil })
 }

@@ -9,4 +9,5 @@ import (
 func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "leader-location.json", Location{})
 	formattest.Check(t, "standbys.json", map[string]standbyReport{})
+	formattest.Check(t, "leader-failures.json", leaderFailures{})
 }

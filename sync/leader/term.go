@@ -60,6 +60,7 @@ func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 	e.endTerm = term.cancel
 	e.sawLeader = false
 	e.acquireDelay = 0
+	e.isNew = false
 	e.mu.Unlock()
 	e.Web.forwardTo("", "")
 	e.Webhooks.forwardTo("", "")

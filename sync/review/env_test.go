@@ -264,6 +264,10 @@ func (d *fakeEnv) Role(_ context.Context, user string) (host.Role, error) {
 	return d.roles[user], d.hostErr
 }
 
+func (*fakeEnv) States(context.Context, string) (map[string]commitstatus.State, error) {
+	return nil, nil
+}
+
 func (d *fakeEnv) Reviews(_ context.Context, number int) ([]host.Review, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,10 +10,7 @@
 - {name: AWS_ROLE_ARN, value: {{ . | quote }}}
 - {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /etc/quorate/web-identity/token}
 {{- end }}
-{{- with .Values.aws.accessKeySecret }}
-- name: AWS_ACCESS_KEY_ID
-  valueFrom: {secretKeyRef: {name: {{ . | quote }}, key: AWS_ACCESS_KEY_ID}}
-- name: AWS_SECRET_ACCESS_KEY
-  valueFrom: {secretKeyRef: {name: {{ . | quote }}, key: AWS_SECRET_ACCESS_KEY}}
+{{- if .Values.aws.accessKeySecret }}
+- {name: QUORATE_AWS_KEY_DIR, value: /etc/quorate/aws}
 {{- end }}
 {{- end }}

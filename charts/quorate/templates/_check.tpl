@@ -11,7 +11,7 @@
 {{- if and (not .issuer) (or .clientID .secret .viewers .operators) }}{{ fail "web.signIn needs issuer: without it the pages answer to the pod itself only" }}{{ end }}
 {{- end }}
 {{- range .Values.extraVolumes }}
-{{- if regexMatch "^(state|tmp|sign-in|notifications|credentials|web-identity)$" .name }}{{ fail (printf "extraVolumes: the chart uses the name %s for its own volume; choose another" .name) }}{{ end }}
+{{- if regexMatch "^(state|tmp|sign-in|notifications|credentials|web-identity|aws)$" .name }}{{ fail (printf "extraVolumes: the chart uses the name %s for its own volume; choose another" .name) }}{{ end }}
 {{- end }}
 {{- if and .Values.webhook.ingress.enabled (not .Values.webhook.enabled) }}{{ fail "webhook.ingress needs webhook.enabled" }}{{ end }}
 {{- end }}

@@ -27,6 +27,9 @@
 - {{ printf "--host-app-installation=%d" (int64 .Values.host.app.installation) | quote }}
 - {{ printf "--host-app-key-file=%s/%s" $files $keys.appKey | quote }}
 {{- end }}
+{{- with $keys.gitToken }}
+- {{ printf "--git-token-file=%s/%s" $files . | quote }}
+{{- end }}
 {{- with $keys.hostToken }}
 - {{ printf "--host-token-file=%s/%s" $files . | quote }}
 {{- end }}

@@ -13,6 +13,7 @@ spec:
   endpoints:
     - port: web
       path: /metrics
+      honorLabels: true # or the operator's label "service" would replace the AWS service of a request
       {{- with .interval }}
       interval: {{ . | quote }}
       {{- end }}

@@ -94,10 +94,6 @@ spec:
           env:
             - {name: HOME, value: /var/lib/quorate}
             {{- include "quorate.awsEnv" . | trim | nindent 12 }}
-            {{- with $keys.gitToken }}
-            - name: QUORATE_GIT_TOKEN
-              valueFrom: {secretKeyRef: {name: {{ $.Values.credentials.secret | quote }}, key: {{ . | quote }}}}
-            {{- end }}
             {{- with $keys.knownHosts }}
             - {name: SSH_KNOWN_HOSTS, value: {{ printf "/etc/quorate/credentials/%s" . | quote }}}
             {{- end }}
@@ -127,6 +123,9 @@ spec:
             {{- if .Values.aws.webIdentity.roleARN }}
             - {name: web-identity, mountPath: /etc/quorate/web-identity, readOnly: true}
             {{- end }}
+            {{- if .Values.aws.accessKeySecret }}
+            - {name: aws, mountPath: /etc/quorate/aws, readOnly: true}
+            {{- end }}
             {{- if .Values.credentials.secret }}
             - {name: credentials, mountPath: /etc/quorate/credentials, readOnly: true}
             {{- end }}
@@ -155,6 +154,10 @@ spec:
               - serviceAccountToken: {path: token, audience: {{ .Values.aws.webIdentity.audience | quote }}, expirationSeconds: 86400}
         {{- end }}
         # Secrets are mounted whole, not key by key, so that rotated values reach the pod.
+        {{- with .Values.aws.accessKeySecret }}
+        - name: aws
+          secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+        {{- end }}
         {{- with .Values.credentials.secret }}
         - name: credentials
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}

@@ -118,6 +118,9 @@ spec:
   minSize: 2
   maxSize: 2
   subnets: [a, b]
+  {{- with .WorkerProfile}}
+  iam: {profile: "arn:aws:iam::123456789012:instance-profile/{{.}}"}
+  {{- end}}
   {{- with .Team}}
   nodeLabels: {example.com/team: {{.}}}
   {{- end}}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
@@ -55,6 +56,8 @@ func classifyError(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		// go-git reports a closed connection in many ways, and some look like an empty repository or a damaged mirror.
 		err = ctx.Err()
+	case errors.Is(err, syscall.ENOSPC):
+		return fmt.Errorf("the disk of the cache folder is full: %w", err)
 	case errors.Is(err, transport.ErrEmptyRemoteRepository):
 		return ErrEmpty
 	case errors.Is(err, transport.ErrRepositoryNotFound), errors.Is(err, git.ErrRepositoryNotExists):

@@ -188,6 +188,31 @@ func (s *Spool) enqueue(status Status) (queued bool, err error) {
 	return e.Queued != nil, s.save()
 }
 
+// Correct queues each posted status of a commit again if the host shows another state for its context, and returns those contexts.
+// GitLab has one state for [Failure] and [Error], so they count as the same.
+func (s *Spool) Correct(commit string, shown map[string]State) (contexts []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	isRed := func(state State) bool { return state == Failure || state == Error }
+	for k, e := range s.entries[commit] {
+		state, isShown := shown[k.context]
+		isSame := state == e.Last.State || (isRed(state) && isRed(e.Last.State))
+		if !isShown || isSame || e.Queued != nil {
+			continue
+		}
+
+		// Without a last status, the next one is not taken for a duplicate.
+		own := e.Last
+		e.Last = Status{}
+		e.Queued = &own
+		e.QueuedAt = time.Now()
+		s.setEntry(k, e)
+		contexts = append(contexts, k.context)
+	}
+	return contexts
+}
+
 // noKey is the key of no status.
 var noKey key
 

@@ -78,6 +78,7 @@ func runContractTests(t *testing.T, g fixture) {
 		test func(t *testing.T, g fixture)
 	}{
 		{"a status moves, and each context stands alone", testStatusTransitions},
+		{"a status that someone has replaced is corrected", testCorrectedStatus},
 		{"the same status is posted once", testDuplicateStatus},
 		{"a status that cannot be taken is rejected for good", testRejectedStatus},
 		{"a rate limit is waited out in silence", testRateLimits},
@@ -560,4 +561,35 @@ func tokenFile(t *testing.T, token string) string {
 		t.Fatal(err)
 	}
 	return file
+}
+
+func testCorrectedStatus(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
+		return
+	}
+
+	h := g.open(t)
+	spool := newSpool(t, h, t.TempDir())
+	own := newStatus(t, g, commitstatus.Success, "converged")
+	correct := func() []string {
+		shown, err := h.States(t.Context(), own.Commit)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return spool.Correct(own.Commit, shown)
+	}
+
+	post(t, spool, own)
+	if got := correct(); len(got) > 0 {
+		t.Errorf("%q are corrected, although no one has replaced them", got)
+	}
+
+	post(t, h, newStatus(t, g, commitstatus.Error, "AWS refuses"))
+	correct()
+	if err := spool.Flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := g.statuses(t, own.Commit)[own.Context]; got != "success: converged" {
+		t.Errorf("the host shows %q, want the leader's status", got)
+	}
 }

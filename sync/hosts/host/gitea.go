@@ -91,6 +91,18 @@ func (h *giteaHost) postStatus(ctx context.Context, status commitstatus.Status) 
 	return err
 }
 
+func (h *giteaHost) listStatuses(ctx context.Context, commit string, page int) ([]shownStatus, int, error) {
+	items, resp, err := h.newClient(ctx).ListStatuses(h.owner, h.name, commit, gitea.ListStatusesOption{ListOptions: giteaOptions(page)})
+	if err != nil {
+		return nil, 0, err
+	}
+
+	convert := func(s *gitea.Status) shownStatus {
+		return shownStatus{id: s.ID, context: s.Context, state: commitstatus.State(s.State)}
+	}
+	return convertAll(items, convert), nextGiteaPage(resp, page, len(items)), nil
+}
+
 // isMissingCommitError reports whether err was caused by an unknown commit. Gitea answers that with HTTP 500, so a second
 // request checks whether the commit exists.
 func (h *giteaHost) isMissingCommitError(ctx context.Context, err error, commit string) bool {

@@ -115,6 +115,19 @@ func (h *gitHub) postStatus(ctx context.Context, s commitstatus.Status) error {
 	return err
 }
 
+func (h *gitHub) listStatuses(ctx context.Context, commit string, page int) ([]shownStatus, int, error) {
+	opts := gitHubOptions(page)
+	combined, resp, err := h.client.Repositories.GetCombinedStatus(ctx, h.owner, h.name, commit, &opts)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	convert := func(s *github.RepoStatus) shownStatus {
+		return shownStatus{id: s.GetID(), context: s.GetContext(), state: commitstatus.State(s.GetState())}
+	}
+	return convertAll(combined.Statuses, convert), nextGitHubPage(resp, page, len(combined.Statuses)), nil
+}
+
 func (h *gitHub) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	ctx = withLenientList[github.PullRequest](ctx)
 	opts := &github.PullRequestListOptions{State: "open", ListOptions: gitHubOptions(page)}

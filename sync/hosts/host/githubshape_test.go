@@ -75,9 +75,10 @@ func newFakeGitHub(t *testing.T) *fakeGitHub {
 	mux.HandleFunc("GET /api/v3/app", g.getApp)
 	g.api = newOpenAPIValidator(t, "testdata/github-openapi.json", "/api/v3", mux)
 
-	// The reduced description lacks this operation.
+	// The reduced description lacks these operations.
 	root := http.NewServeMux()
 	root.HandleFunc("GET /api/v3/orgs/{org}/teams/{slug}/members", g.listTeamMembers)
+	root.HandleFunc("GET /api/v3/repos/acme/clusters/commits/{sha}/status", g.getCombinedStatus)
 	root.Handle("/", g.api)
 
 	g.proxy = newFaultProxy(t, host.GitHub, root)
@@ -122,6 +123,18 @@ func (g *fakeGitHub) postStatus(w http.ResponseWriter, r *http.Request, _ string
 	}
 	g.posted[sha] = append(g.posted[sha], commitstatus.Status{Context: in.Context, State: commitstatus.State(in.State), Description: in.Description})
 	reply(w, http.StatusCreated, g.api.exampleWith("status", map[string]any{"state": in.State, "context": in.Context, "description": in.Description, "target_url": in.URL}))
+}
+
+// getCombinedStatus lists the latest status of each context.
+func (g *fakeGitHub) getCombinedStatus(w http.ResponseWriter, r *http.Request) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	latest := map[string]any{}
+	for i, s := range g.posted[r.PathValue("sha")] {
+		latest[s.Context] = map[string]any{"id": i + 1, "context": s.Context, "state": s.State}
+	}
+	reply(w, http.StatusOK, map[string]any{"statuses": slices.Collect(maps.Values(latest))})
 }
 
 func (g *fakeGitHub) listPulls(w http.ResponseWriter, r *http.Request, _ string) {

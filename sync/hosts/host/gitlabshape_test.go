@@ -214,8 +214,11 @@ func (g *fakeGitLab) postStatus(w http.ResponseWriter, r *http.Request) {
 func (g *fakeGitLab) listStatuses(w http.ResponseWriter, r *http.Request) {
 	jobs := []job{}
 	for _, p := range g.pipelines {
-		if j, found := p.jobs[r.FormValue("name")]; found && p.sha == r.PathValue("sha") {
-			jobs = append(jobs, j)
+		for name, j := range p.jobs {
+			isSelected := r.FormValue("name") == "" || r.FormValue("name") == name
+			if isSelected && p.sha == r.PathValue("sha") {
+				jobs = append(jobs, j)
+			}
 		}
 	}
 	reply(w, http.StatusOK, jobs)

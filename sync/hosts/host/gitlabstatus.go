@@ -100,6 +100,23 @@ func (h *gitLab) replacePendingJobs(ctx context.Context, status commitstatus.Sta
 	return err
 }
 
+func (h *gitLab) listStatuses(ctx context.Context, commit string, page int) ([]shownStatus, int, error) {
+	opts := &gitlab.GetCommitStatusesOptions{ListOptions: gitLabOptions(page)}
+	items, resp, err := h.client.Commits.GetCommitStatuses(h.path, commit, opts, gitlab.WithContext(withLenientList[gitlab.CommitStatus](ctx)))
+	if err != nil {
+		return nil, 0, err
+	}
+
+	convert := func(job *gitlab.CommitStatus) shownStatus {
+		state := commitstatus.State(job.Status)
+		if job.Status == string(gitlab.Failed) {
+			state = commitstatus.Failure
+		}
+		return shownStatus{id: job.ID, context: job.Name, state: state}
+	}
+	return convertAll(items, convert), nextGitLabPage(resp, page, len(items)), nil
+}
+
 // listPendingJobs returns the pending jobs for the commit and context of a status. Each pipeline has at most one.
 func (h *gitLab) listPendingJobs(ctx context.Context, status commitstatus.Status) ([]*gitlab.CommitStatus, error) {
 	ctx = withLenientList[gitlab.CommitStatus](ctx)

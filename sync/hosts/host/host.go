@@ -27,6 +27,9 @@ type Host interface {
 	// accepted.
 	Post(ctx context.Context, s commitstatus.Status) error
 
+	// States returns the state that the host shows for each context of a commit. Plain Git has none.
+	States(ctx context.Context, commit string) (map[string]commitstatus.State, error)
+
 	// PullRequests lists the open pull requests, sorted by number. Only those into the branch have a BaseCommit. It leaves
 	// out those without a head, which cannot be merged.
 	PullRequests(ctx context.Context, branch string) ([]PullRequest, error)

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 // That includes wrapping errors, so a forge returns those of its client library as they are.
 type forge interface {
 	postStatus(ctx context.Context, s commitstatus.Status) error
+	listStatuses(ctx context.Context, commit string, page int) (all []shownStatus, next int, err error)
 	listPullRequests(ctx context.Context, page int) (all []PullRequest, next int, err error)
 	getPullRequest(ctx context.Context, number int) (PullRequest, error)
 	// branchTip returns the commit that a branch points to.
@@ -73,6 +75,30 @@ func (h hostedRepo) Post(ctx context.Context, status commitstatus.Status) error 
 		return err
 	}
 	return nil
+}
+
+// A shownStatus is a status as the host lists it. A later one has a higher ID.
+type shownStatus struct {
+	id      int64
+	context string
+	state   commitstatus.State
+}
+
+// maxStatuses bounds the statuses of one commit that are read. Gitea also lists those that have been replaced.
+const maxStatuses = 5000
+
+func (h hostedRepo) States(ctx context.Context, commit string) (map[string]commitstatus.State, error) {
+	all, err := readAllPages(maxStatuses, func(page int) ([]shownStatus, int, error) { return h.listStatuses(ctx, commit, page) })
+	if err != nil {
+		return nil, h.wrapError(ctx, "read the statuses of a commit", err)
+	}
+
+	slices.SortFunc(all, func(a, b shownStatus) int { return cmp.Compare(a.id, b.id) })
+	states := map[string]commitstatus.State{}
+	for _, status := range all {
+		states[status.context] = status.state
+	}
+	return states, nil
 }
 
 func (h hostedRepo) PullRequests(ctx context.Context, branch string) ([]PullRequest, error) {

@@ -28,6 +28,10 @@ func (plainGit) Comments(context.Context, int, time.Time) ([]Comment, error) {
 
 func (plainGit) Role(context.Context, string) (Role, error) { return None, nil }
 
+func (plainGit) States(context.Context, string) (map[string]commitstatus.State, error) {
+	return nil, nil
+}
+
 func (plainGit) Reviews(context.Context, int) ([]Review, error) { return nil, errNoPullRequests }
 
 func (plainGit) TeamMembers(context.Context, string) ([]string, error) {

@@ -128,6 +128,7 @@ func (p Planner) resolveTarget(
 	}
 
 	target.Cluster.Topology = diff.RetainPermissions(target.Cluster.Topology, target.state.Topology, target.state.Facts.Marks)
+	target.Cluster.Topology = diff.RetainNodeRoles(target.Cluster.Topology, target.state.Topology, target.state.Facts.TemplateVersions)
 	if want, have := target.Cluster.Topology, target.state.Topology; diff.ChangesCiliumEntry(want, have) {
 		target.Cluster.Topology = diff.SpareNodes(want, have, p.readInstalledCilium(ctx, target.state))
 	}
@@ -140,7 +141,7 @@ func (p Planner) readInstalledCilium(ctx context.Context, state actual.State) st
 		return ""
 	}
 
-	installed, err := p.Kubernetes.InstalledAddons(ctx)
+	installed, _, err := p.Kubernetes.InstalledAddons(ctx)
 	if err != nil {
 		return ""
 	}

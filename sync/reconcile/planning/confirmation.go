@@ -172,6 +172,9 @@ func (d *draft) reviewStoppedWork(ctx context.Context, store records.Store) {
 	}
 
 	for _, stop := range stored.Backstops.ListStops(in) {
+		if stop.Retry.ID == "" {
+			continue
+		}
 		if retry := d.Confirmations.Add(stop.Retry); !retry.Confirmed {
 			d.Warnings = append(d.Warnings, stop.Reason.Cause())
 			d.Blockers = append(slices.Clip(d.Blockers), stop.Reason.Cause())

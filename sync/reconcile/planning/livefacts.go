@@ -3,6 +3,7 @@ package planning
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
@@ -64,10 +65,10 @@ func (open lazyKubernetes) DriftedInstances(ctx context.Context) (map[string]boo
 	return api.DriftedInstances(ctx)
 }
 
-func (open lazyKubernetes) InstalledAddons(ctx context.Context) (map[string]string, error) {
+func (open lazyKubernetes) InstalledAddons(ctx context.Context) (map[string]string, time.Time, error) {
 	api, err := open(ctx)
 	if err != nil {
-		return nil, err
+		return nil, time.Time{}, err
 	}
 	return api.InstalledAddons(ctx)
 }

@@ -3,6 +3,7 @@ package planning
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
@@ -18,7 +19,7 @@ type Kubernetes interface {
 	ZonalClaims(ctx context.Context) (map[string]bool, error)
 	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
 	DriftedInstances(ctx context.Context) (map[string]bool, error)
-	InstalledAddons(ctx context.Context) (map[string]string, error)
+	InstalledAddons(ctx context.Context) (map[string]string, time.Time, error)
 }
 
 // nodeList holds the Kubernetes nodes by instance ID, or the error from listing them.

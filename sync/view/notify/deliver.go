@@ -38,8 +38,12 @@ func (n *Notifier) Run(ctx context.Context) {
 
 // deliverAll delivers to all receivers concurrently, and reports whether any notice is still queued.
 func (n *Notifier) deliverAll(ctx context.Context) (hasPending bool) {
+	n.mu.Lock()
+	routes := n.currentRoutes()
+	n.mu.Unlock()
+
 	var wg sync.WaitGroup
-	for i, route := range n.cfg.Routes {
+	for i, route := range routes {
 		wg.Go(func() { n.deliverTo(ctx, route, outboxKey(i, route)) })
 	}
 	wg.Wait()

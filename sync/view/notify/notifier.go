@@ -42,6 +42,8 @@ var ErrRefused = errors.New("refused")
 // Config configures a [Notifier].
 type Config struct {
 	Routes []Route
+	// Reread, if set, is called before a notice is queued or sent. It returns the routes, if they have changed since its last call.
+	Reread func() (routes []Route, hasChanged bool)
 	// Environment, if set, returns the name of a cluster's environment, or "" if it is in none. isKnown is false while that cannot
 	// be read. It must not call the Notifier.
 	Environment func(cluster string) (name string, isKnown bool)
@@ -78,14 +80,26 @@ func New(cfg Config) *Notifier {
 		cfg.Environment = func(string) (string, bool) { return "", true }
 	}
 
-	restored := loadState(cfg.State, cfg.Log)
+	n := &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: loadState(cfg.State, cfg.Log), warned: map[string]bool{}}
+	n.currentRoutes()
+	return n
+}
+
+// currentRoutes returns the routes as they are configured now, and drops the queues of all other receivers. A receiver whose address has
+// been rotated keeps its queue. n.mu must be locked.
+func (n *Notifier) currentRoutes() []Route {
+	if n.cfg.Reread != nil {
+		if routes, hasChanged := n.cfg.Reread(); hasChanged {
+			n.cfg.Routes = routes
+		}
+	}
+
 	var keys []string
-	for i, route := range cfg.Routes {
+	for i, route := range n.cfg.Routes {
 		keys = append(keys, outboxKey(i, route))
 	}
-	maps.DeleteFunc(restored.Outbox, func(key string, _ []queuedNotice) bool { return !slices.Contains(keys, key) })
-
-	return &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: restored, warned: map[string]bool{}}
+	maps.DeleteFunc(n.saved.Outbox, func(key string, _ []queuedNotice) bool { return !slices.Contains(keys, key) })
+	return n.cfg.Routes
 }
 
 // Observe must be called with every new status of a cluster. It queues a notification for each event that the status reveals,
@@ -214,7 +228,7 @@ func (n *Notifier) Forget(cluster string) {
 
 // enqueue adds to the queue of each route the notice that choose returns for it, if any, and wakes Run. n.mu must be locked.
 func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {
-	for i, route := range n.cfg.Routes {
+	for i, route := range n.currentRoutes() {
 		notice, isDue := choose(route)
 		if !isDue {
 			continue

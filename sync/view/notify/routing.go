@@ -71,7 +71,7 @@ func (n *Notifier) CheckEnvironments(commit string, names []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 
-	for _, route := range n.cfg.Routes {
+	for _, route := range n.currentRoutes() {
 		unknown := slices.IndexFunc(route.Selector.Environments, func(name string) bool { return !slices.Contains(names, name) })
 		wasWarned := n.warned[route.Source]
 		n.warned[route.Source] = unknown >= 0
@@ -81,7 +81,7 @@ func (n *Notifier) CheckEnvironments(commit string, names []string) {
 
 		remedy := "add the environment to quorate.yaml"
 		if len(names) > 0 {
-			remedy += ", or write one of these and restart the service: " + strings.Join(names, ", ")
+			remedy += ", or write one of these: " + strings.Join(names, ", ")
 		}
 
 		notice := Notice{

@@ -19,7 +19,7 @@ func TestAPIResponsesMatchTheOpenAPIDocument(t *testing.T) {
 	b, savedPlans := boardWithEnvironments(t), newTestPlans(t, planPage())
 	b.SetPlan(twoZonePlan().Render())
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Begin(startedRecord()))
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: b, Plans: savedPlans, Metrics: http.NotFoundHandler()})
 	doc, err := openapi3.NewLoader().LoadFromData(get(t, handler, "/api/openapi.yaml").Body.Bytes())
 	must(t, err, doc.Validate(t.Context()))
@@ -68,7 +68,7 @@ func TestEventStreamReportsChanges(t *testing.T) {
 
 // Without sign-in, remote clients can reach only the probes and the metrics.
 func TestWithoutSignInPagesAreServedOnlyToLocalhost(t *testing.T) {
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})})
 	for path, want := range map[string]int{"/": 403, "/clusters/" + ha: 403, "/api/clusters": 403, "/api/events": 403, "/api/openapi.yaml": 403, "/healthz": 200, "/metrics": 200} {
 		r := httptest.NewRequestWithContext(context.WithoutCancel(t.Context()), http.MethodGet, "http://10.0.0.7:8081"+path, nil)
@@ -82,7 +82,7 @@ func TestWithoutSignInPagesAreServedOnlyToLocalhost(t *testing.T) {
 
 // A page on another site must not be able to request a check through an operator's browser (CSRF).
 func TestCrossSiteCheckRequestIsRejected(t *testing.T) {
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	var checked []string
 	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), Check: func(cluster, _ string) { checked = append(checked, cluster) }})
 	for fetchSite, want := range map[string]int{"same-origin": http.StatusSeeOther, "cross-site": http.StatusForbidden, "same-site": http.StatusForbidden} {

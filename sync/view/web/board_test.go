@@ -150,7 +150,7 @@ func (b *Board) setResult(cluster string, commit Commit, r reconcile.Result) {
 // wantPage returns the page at path, and fails the test unless the page contains all texts.
 func wantPage(t *testing.T, b *Board, path string, texts ...string) string {
 	t.Helper()
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	w := get(t, Handler(Config{Health: h, Board: b, Plans: newTestPlans(t), Metrics: http.NotFoundHandler()}), path)
 	if w.Code != http.StatusOK {
 		t.Fatalf("%s: status = %d, want 200: %s", path, w.Code, w.Body)
@@ -353,7 +353,7 @@ func TestPagesEscapeUntrustedText(t *testing.T) {
 func TestUnknownPathsReturnNotFound(t *testing.T) {
 	b := newTestBoard(t)
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: b, Plans: newTestPlans(t), Metrics: http.NotFoundHandler()})
 	id := b.store.finishedRuns(ha, 1)[0].Record.ID
 	for _, path := range []string{"/runs/other", "/runs/" + ha + "/" + strings.Repeat("b", 40), "/runs/" + ha + "/" + commit + "/none",
@@ -414,7 +414,7 @@ func newTestPlans(t *testing.T, all ...render.Page) *Plans {
 
 func handlerWithPlans(t *testing.T, all ...render.Page) http.Handler {
 	t.Helper()
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	return Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t, all...), Metrics: http.NotFoundHandler()})
 }
 
@@ -502,7 +502,7 @@ func TestPlanPageURLs(t *testing.T) {
 func TestLinksUseThePathOfThePublicURL(t *testing.T) {
 	b := newTestBoard(t)
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	for address, root := range map[string]string{
 		"https://ops.example.com": "/", "https://ops.example.com/": "/", "https://ops.example.com/quorate": "/quorate/",
 	} {

@@ -1,16 +1,12 @@
 package web
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"net/http"
 	"os"
-	"slices"
 	"sync"
-	"time"
 
 	"github.com/quorate/quorate/internal/watchdog"
 )
@@ -20,114 +16,56 @@ type Health struct {
 	// Watchdog tracks the loops of the service.
 	Watchdog watchdog.Watchdog
 
-	stateDir     string
-	pollInterval time.Duration
-	now          func() time.Time
+	stateDir string
 
 	mu sync.Mutex
-	// standby is set while this replica is not the leader. unreadyReason says why it could not take over, or is empty.
-	standby       bool
-	unreadyReason string
-	lastPoll      time.Time // time of the last successful poll
-	// observeErrors has the error from each cluster's last observation of AWS, or nil if it succeeded.
-	observeErrors map[string]error
+	// unready says why this replica could not lead. It is empty once it could.
+	unready string
 }
 
-// NewHealth returns the Health of a service that starts as a standby. dir is its state directory. interval is the time between
-// polls of the repository; zero means 30 seconds.
-func NewHealth(dir string, interval time.Duration) *Health {
-	return &Health{
-		stateDir:      dir,
-		pollInterval:  cmp.Or(interval, 30*time.Second),
-		now:           time.Now,
-		standby:       true,
-		unreadyReason: "it is not known yet which service leads",
-		observeErrors: map[string]error{},
+// NewHealth returns the Health of a service that is not ready yet. dir is its state directory.
+func NewHealth(dir string) *Health {
+	return &Health{stateDir: dir, unready: "it is not known yet which service leads"}
+}
+
+// SetUnready records why this replica could not lead, or "" if it could. The probe needs no sign-in, so reason must not have the
+// errors of Git or AWS.
+//
+// A replica that was ready stays so. Readiness is there to stop an upgrade with a wrong token at its first pod. In an outage of Git or
+// AWS, it would only take the webhooks away from all pods, and let a drain evict them together.
+func (h *Health) SetUnready(reason string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.unready != "" {
+		h.unready = reason
 	}
 }
 
-// SetLeading records that this replica has become the leader.
-func (h *Health) SetLeading() {
+// WasReady reports whether this replica has shown that it could lead.
+func (h *Health) WasReady() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.standby = false
-}
-
-// SetStandby records that another replica is the leader. reason says why this replica could not take over, or is empty if it
-// could.
-func (h *Health) SetStandby(reason string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.standby = true
-	h.unreadyReason = reason
-}
-
-// RecordPoll records the result of polling the repository.
-func (h *Health) RecordPoll(err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if err == nil {
-		h.lastPoll = h.now()
-	}
-}
-
-// RecordObservation records whether a reconcile could observe the cluster in AWS.
-func (h *Health) RecordObservation(cluster string, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.observeErrors[cluster] = err
-}
-
-// Forget drops a cluster that is no longer managed. Its last success would keep the service ready for ever.
-func (h *Health) Forget(cluster string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.observeErrors, cluster)
+	return h.unready == ""
 }
 
 // Alive implements the liveness probe. It returns an error that names the loops that are stuck, which only a restart can fix.
 func (h *Health) Alive() error { return h.Watchdog.Check() }
 
-// Ready implements the readiness probe. It returns an error if the service cannot do its work now. The probe needs no
-// sign-in, so the error leaves out paths, and the errors of Git and AWS, which are in the log.
+// Ready implements the readiness probe. Its error has no paths, because the probe needs no sign-in.
 func (h *Health) Ready() error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-
-	switch {
-	case h.standby && h.unreadyReason == "":
-		return nil
-	case h.standby:
-		return errors.New("standby: " + h.unreadyReason)
-	case h.lastPoll.IsZero():
-		return errors.New("no repository was read yet")
-	case !h.hasRecentPoll():
-		return errors.New("the repository could not be read for some time")
-	case h.allObservationsFailed():
-		return errors.New("no cluster could be observed in AWS")
-	}
-
 	if err := checkWritable(h.stateDir); err != nil {
 		if pathErr, hasPath := errors.AsType[*fs.PathError](err); hasPath {
 			err = pathErr.Err
 		}
-		return fmt.Errorf("the state folder cannot be written to: %w", err)
+		return fmt.Errorf("the cache folder cannot be written to: %w", err)
+	}
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.unready != "" {
+		return errors.New(h.unready)
 	}
 	return nil
-}
-
-// hasRecentPoll reports whether the repository was polled successfully within about three poll intervals. A single failed poll
-// is normal.
-func (h *Health) hasRecentPoll() bool {
-	grace := 3*h.pollInterval + time.Minute
-	return h.now().Sub(h.lastPoll) <= grace
-}
-
-// allObservationsFailed reports whether the last observation of every cluster failed. Failures of only some clusters do not make
-// the service unready.
-func (h *Health) allObservationsFailed() bool {
-	errs := slices.Collect(maps.Values(h.observeErrors))
-	return len(errs) > 0 && !slices.Contains(errs, nil)
 }
 
 // checkWritable returns an error unless a file can be created in dir, written and removed.

@@ -63,7 +63,7 @@ func startSiteWith(t *testing.T, config func(url string) Config) string {
 	server := httptest.NewUnstartedServer(nil)
 	address := "http://" + server.Listener.Addr().String()
 	c := config(address)
-	c.Health, _ = newHealthy(t)
+	c.Health = newHealthy(t)
 	c.Metrics = http.NotFoundHandler()
 	if c.Plans == nil {
 		c.Plans = newTestPlans(t)

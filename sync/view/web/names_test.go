@@ -10,7 +10,7 @@ import (
 
 // Checking the Host header prevents DNS rebinding. The probes are exempt.
 func TestUnknownHostHeaderIsRejected(t *testing.T) {
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	handler := Handler(Config{
 		Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: metrics,

@@ -26,7 +26,7 @@ func TestBearerTokenGrantsAccessByGroup(t *testing.T) {
 	server := httptest.NewServer(provider)
 	defer server.Close()
 	provider.SetIssuer(server.URL)
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	var checkedBy string
 	handler := Handler(Config{
 		Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), Check: func(_, who string) { checkedBy = who },
@@ -85,7 +85,7 @@ func TestBearerTokenGrantsAccessByGroup(t *testing.T) {
 }
 
 func TestAStrangersUploadIsNotRead(t *testing.T) {
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	signIn := &SignIn{Issuer: "http://127.0.0.1:1", ClientID: "quorate"}
 	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), SignIn: signIn})
 
@@ -106,7 +106,7 @@ func TestConcurrentSignInsFromTwoPages(t *testing.T) {
 	server := httptest.NewServer(provider)
 	defer server.Close()
 	provider.SetIssuer(server.URL)
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
 	first, second := get(t, handler, "/clusters/"+ha), get(t, handler, "/")
 	for _, redirect := range []*httptest.ResponseRecorder{first, second} {
@@ -136,7 +136,7 @@ func TestClientSecretIsNotSentToARedirectTarget(t *testing.T) {
 	server := httptest.NewServer(routes)
 	defer server.Close()
 	provider.SetIssuer(server.URL)
-	h, _ := newHealthy(t)
+	h := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
 	redirect := get(t, handler, "/").Result()
 	to, err := redirect.Location()
