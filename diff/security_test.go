@@ -226,6 +226,7 @@ func TestAnnotationsAreClassified(t *testing.T) {
 	for want, after := range map[string]Manifests{
 		"": with("paused", "now"),
 		"code on nodes: quorate.dev/follow-image is set to true":                          with("follow-image", "true"),
+		"enforcement: quorate.dev/drift-schedule is set to 0 0 29 2 *":                    with("drift-schedule", "0 0 29 2 *"),
 		"enforcement: quorate.dev/remove-unmanaged is set to autoscaling-group/*":         with("remove-unmanaged", "autoscaling-group/*"),
 		"enforcement: quorate.dev/lifecycle-overrides is set to IAMRole=Ignore, b=Ignore": with("lifecycle-overrides", "IAMRole=Ignore, b=Ignore"),
 		"unclassified: quorate.dev/future is set to x":                                    with("future", "x"),

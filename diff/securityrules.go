@@ -81,6 +81,13 @@ var securityRules = []securityRule{
 		category: enforcement,
 		check:    unlessOneOf(nil, "fix"),
 	},
+	// A schedule such as "0 0 29 2 *" turns drift checks off.
+	{
+		kinds:    kopsKinds,
+		paths:    []string{"metadata.annotations[quorate.dev/drift-schedule]"},
+		category: enforcement,
+		check:    unlessOneOf(nil),
+	},
 	{
 		kinds:    kopsKinds,
 		paths:    []string{"metadata.annotations[quorate.dev/{lifecycle-overrides,remove-unmanaged,share}]"},
@@ -92,7 +99,7 @@ var securityRules = []securityRule{
 		paths: []string{
 			"metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,cloud-only}]",
 			"metadata.annotations[quorate.dev/{confirm,deletion,drain-force-after,drain-unmanaged}]",
-			"metadata.annotations[quorate.dev/{drift-schedule,ignore-health,kops-version}]",
+			"metadata.annotations[quorate.dev/{ignore-health,kops-version}]",
 			"metadata.annotations[quorate.dev/{max-instance-age,parallel-groups,paused,prune}]",
 			"metadata.annotations[quorate.dev/{etcd-defrag-schedule,etcd-defrag-threshold,replace-volume}]",
 			"metadata.annotations[quorate.dev/{ready-within,refresh-image,roll-at,scaling-cpu-target}]",

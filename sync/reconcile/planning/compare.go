@@ -227,12 +227,15 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 	d.replan = func(asFound map[topology.Ref][]string) diff.Plan {
 		keeping := policy
 		keeping.KeptDrift = asFound
-		return keeping.Between(target.Cluster.Topology, target.state.Topology, target.state.Instances)
+
+		plan := keeping.Between(target.Cluster.Topology, target.state.Topology, target.state.Instances)
+		plan.Cluster = d.manifests.Name
+		plan.RefuseForeignRules(target.state.Topology)
+		return plan
 	}
 	d.Plan = d.replan(nil)
 	d.State.Instances = d.Plan.WithRelabeledAsCurrent(d.State.Instances, d.State.Facts.LaunchedVersions)
 
-	d.Plan.Cluster = d.manifests.Name
 	d.Plan.Region = d.manifests.Region
 	d.Plan.UpgradeStep = target.Step
 	d.Plan.Blocked = append(d.Plan.Blocked, target.blockingHolds...)

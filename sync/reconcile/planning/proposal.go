@@ -172,6 +172,8 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 		return "ends a hold"
 	case endsHalt(merged, base):
 		return "ends a halt"
+	case overwritesDrift(merged, base):
+		return "overwrites drift that waits for a confirmation"
 	case len(base.Plan.Forbidden()) > 0:
 		return "mends a plan that is refused"
 	case base.AwaitsConfirmation().IsSet() && !merged.AwaitsConfirmation().Is(base.AwaitsConfirmation().MessageID):
@@ -182,6 +184,15 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 		return "loosens the limits that a rollout may be waiting for"
 	}
 	return ""
+}
+
+// overwritesDrift reports whether the merge undoes a change in AWS that the base branch leaves alone. If someone has scaled a group from
+// two workers to six by hand, raising maxSize to three removes workers.
+func overwritesDrift(merged, base *draft) bool {
+	return base.Drift != nil && slices.ContainsFunc(base.Drift.Findings, func(finding drift.Finding) bool {
+		change := merged.Plan.Change(finding.Ref)
+		return finding.AwaitsConfirmation() && change.Has(finding.Path) && !change.AddedCapacity().Has(finding.Path)
+	})
 }
 
 // endsHalt reports whether some work has stopped until it is retried, and the merge makes that retry unnecessary.

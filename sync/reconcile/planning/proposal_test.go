@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
 	"github.com/quorate/quorate/topology/groupstatus"
 )
@@ -18,6 +19,16 @@ func TestWhatAMergeReleases(t *testing.T) {
 		d.Confirmations.Add(input.RetryHalt(d.Confirmations.Scope, workers.Ref(), groupstatus.Halt{}))
 	}
 	confirm := func(d *draft) { d.manifests.Policy.Confirm = []string{"now-0123456789ab"} }
+	scaleByHand := func(d *draft) {
+		d.Drift = &drift.Report{Findings: []drift.Finding{{Ref: workers.Ref(), Path: "max", Mode: desired.ReportDrift}}}
+	}
+	setMaxSize := func(size int) func(*draft) {
+		have, want := workers, workers
+		have.Max = 6
+		want.Max = size
+		change := diff.Change{Ref: workers.Ref(), Effect: diff.InPlace, Fields: []diff.FieldChange{{Path: "max"}}, Have: have, Want: want}
+		return func(d *draft) { d.Plan.Changes = []diff.Change{change} }
+	}
 
 	for name, c := range map[string]struct {
 		base, merged func(*draft)
@@ -30,6 +41,8 @@ func TestWhatAMergeReleases(t *testing.T) {
 		"a halt ends":               {base: halt, want: "ends a halt"},
 		"an old confirmation stays": {base: confirm, merged: confirm},
 		"a confirmation is added":   {merged: confirm, want: "adds a confirmation"},
+		"a group that was scaled by hand grows further": {base: scaleByHand, merged: setMaxSize(8)},
+		"a group that was scaled by hand shrinks":       {base: scaleByHand, merged: setMaxSize(3), want: "overwrites drift that waits for a confirmation"},
 		"a deletion is dropped": {
 			base: func(d *draft) {
 				d.Plan.Changes = []diff.Change{{Ref: workers.Ref(), Effect: diff.Delete, Have: workers}}
