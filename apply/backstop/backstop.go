@@ -154,7 +154,7 @@ func (r *Record) Conclude(in input.Cluster, result Result) {
 	}
 
 	if result.Refusal.IsSet() {
-		r.Refusal = r.Refusal.next(in, result.Refusal)
+		r.Refusal = r.Refusal.withAnother(in, result.Refusal)
 	}
 	for _, group := range result.Rolled {
 		r.beginReplacement(in, group)

@@ -25,8 +25,8 @@ type Refusal struct {
 	Delay     time.Duration `json:"delay"`
 }
 
-// next returns the record after another refusal.
-func (r Refusal) next(in input.Cluster, reason condition.Condition) Refusal {
+// withAnother returns the record after another refusal.
+func (r Refusal) withAnother(in input.Cluster, reason condition.Condition) Refusal {
 	delay := min(max(2*r.Delay, firstRefusalDelay), maxRefusalDelay)
 	return Refusal{Reason: reason, Manifests: in.Digest, At: in.At, Delay: delay}
 }

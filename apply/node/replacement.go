@@ -106,7 +106,8 @@ func (r *replacer) runMoves(ctx context.Context) error {
 		err := r.executeMove(disruption.WithPermits(ctx, r.permitMove), move.Verb)
 
 		// A broken node has nothing to return to, and neither has one whose volumes are being taken away.
-		canReturn := r.facts.Leaving && r.broken == nil && (r.remove == nil || move.Verb != Terminate)
+		losesVolumes := r.remove != nil && move.Verb == Terminate
+		canReturn := r.facts.Leaving && r.broken == nil && !losesVolumes
 		if refused := AsRefused(err); refused != nil && canReturn {
 			return WithFailedReturn(refused, r.returnToService(ctx, r.node))
 		}

@@ -12,9 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/topology"
 )
 
 var (
@@ -167,4 +172,32 @@ func newScenarioWithBootFiles(t *testing.T, manifest string) *scenario {
 	n.commitManifest(manifest, firstCommit)
 	n.until("the cluster is built", 3*time.Hour, n.isConverged)
 	return n
+}
+
+func TestAClusterOpensNoPortInTheSecurityGroupOfAnother(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		vpc := n.last.Planned.State.Bindings[topology.Ref{Kind: topology.KindVPC, Name: clusterName}]
+		group, err := n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{
+			GroupName:   new("nodes.prod.example.com"),
+			Description: new("Security group for nodes"),
+			VpcId:       &vpc,
+			TagSpecifications: []ec2types.TagSpecification{{ResourceType: ec2types.ResourceTypeSecurityGroup, Tags: []ec2types.Tag{
+				{Key: new(topology.TagCluster), Value: new("prod.example.com")},
+				{Key: new(topology.OwnershipTag("prod.example.com")), Value: new("owned")},
+			}}},
+		})
+		n.must(err)
+
+		n.commitManifest(withWorkerSpec(small, "securityGroupOverride: "+*group.GroupId), "use the group of prod")
+		n.reconcileForMinutes(2)
+
+		found, err := n.EC2.DescribeSecurityGroups(n.Context(), &ec2.DescribeSecurityGroupsInput{GroupIds: []string{*group.GroupId}})
+		n.must(err)
+		if rules := found.SecurityGroups[0].IpPermissions; len(rules) > 0 {
+			t.Errorf("the group of prod has got %d ingress rules, want none", len(rules))
+		}
+		n.wantBlockedBy(condition.ClaimConflict)
+	})
 }

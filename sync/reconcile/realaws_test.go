@@ -3,11 +3,13 @@
 package reconcile_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/awssim"
@@ -60,16 +62,29 @@ func TestTheInstancesOfAWarmPoolAreReplaced(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		withPool := strings.NewReplacer("  role: Node\n", "  role: Node\n  warmPool: {minSize: 1, maxSize: 1}\n")
 		n := newScenario(t, withPool.Replace(fullGroup))
-		n.reconcileForMinutes(5)
+		findWarmInstance := func() asgtypes.Instance {
+			n.reconcileForMinutes(5)
+			pool, err := n.AutoScaling.DescribeWarmPool(n.Context(), &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: new(workers)})
+			n.must(err)
+			if len(pool.Instances) != 1 {
+				t.Fatalf("the pool has %d instances, want one", len(pool.Instances))
+			}
+			return pool.Instances[0]
+		}
+		old := findWarmInstance()
+		isOld := func(instance asgtypes.Instance) bool { return *instance.InstanceId == *old.InstanceId }
 
+		// If the old instance stayed in the pool, the surge would put it into service, and the rollout would end all the same.
 		n.commitManifest(withPool.Replace(largerFullGroup), "larger workers")
-		n.until("the rollout ends", 2*time.Hour, n.isConverged)
-		n.reconcileForMinutes(5)
+		n.until("the rollout ends", 2*time.Hour, func() bool {
+			if slices.ContainsFunc(n.group(workers).Instances, isOld) {
+				t.Fatal("the outdated instance of the pool was put into service")
+			}
+			return n.isConverged()
+		})
 
-		pool, err := n.AutoScaling.DescribeWarmPool(n.Context(), &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: new(workers)})
-		n.must(err)
-		if len(pool.Instances) != 1 || *pool.Instances[0].InstanceType != "m5.large" {
-			t.Errorf("the pool has %d instances, want one of the new type", len(pool.Instances))
+		if got := *findWarmInstance().InstanceType; got != "m5.large" {
+			t.Errorf("the instance in the pool is a %s, want the new type", got)
 		}
 	})
 }
