@@ -67,6 +67,7 @@ var (
 		actor:       Operator,
 		text:        "{why}",
 		remedy:      "fix the reported error; Quorate retries automatically",
+		reason:      "a request failed",
 		explanation: "AWS, Kubernetes or a Git host refused a request, or cannot be reached.",
 	})
 

@@ -9,7 +9,7 @@ var (
 
 	WriteNotEffective = CodeWriteNotEffective.define("WriteNotEffective", message{
 		actor: Operator,
-		text:  "{resource}: {difference}. Quorate has stopped writing it; {do}",
+		text:  "Quorate has stopped writing {resource}: {difference}; {do}",
 		remedy: "revert the change, or put the value that AWS reports into the manifest; to write it again, set " +
 			"quorate.dev/confirm: {confirm}",
 		explanation: "AWS accepted the change, but keeps reporting something else. It may store the value in another form, or another " +

@@ -10,8 +10,11 @@ type MessageID string
 // A message is the template of a condition's texts, with its default actor.
 type message struct {
 	actor Actor
-	// text says what is wrong. Parameters are written in braces, such as {zone}. If it ends in {do}, the remedy is inserted there.
+	// text says what is wrong. Its first clause is the reason; see [Condition.Describe]. Parameters are written in braces, such
+	// as {zone}. If it ends in {do}, the remedy is inserted there.
 	text string
+	// reason is set for a text that only quotes another program's error. It has no parameters.
+	reason string
 	// remedy says what to do, and may have parameters. It is required if the actor is a person.
 	remedy string
 	// shortRemedy, if set, replaces the remedy where space is limited; see [Condition.Shorten].

@@ -259,6 +259,9 @@ func (c Condition) expand(text string) string {
 // jsonCondition is the JSON form of a condition: its fields and its rendered texts.
 type jsonCondition struct {
 	Sentences
+	// Reason and Details are those of [Condition.Describe]. They follow from the cause, so they are not decoded.
+	Reason  string `json:"reason"`
+	Details string `json:"details,omitempty"`
 	plainCondition
 }
 
@@ -272,7 +275,14 @@ func (c Condition) MarshalJSON() ([]byte, error) {
 		Cause:  c.Cause(),
 		Remedy: c.Remedy(),
 	}
-	return json.Marshal(jsonCondition{Sentences: sentences, plainCondition: plainCondition(c)})
+	description := c.Describe("")
+
+	return json.Marshal(jsonCondition{
+		Sentences:      sentences,
+		Reason:         description.Reason,
+		Details:        description.Details,
+		plainCondition: plainCondition(c),
+	})
 }
 
 // UnmarshalJSON decodes the fields, and keeps the rendered texts in [Condition.Decoded].

@@ -46,14 +46,15 @@ func TestJSONRoundTripKeepsMessages(t *testing.T) {
 
 func TestAConditionKeepsItsParameters(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	c := Of(PaceWaits, "working", 2, "desired", 3, "missing", 0).WithSince(noon)
-	if later := Of(PaceWaits, "working", 3, "desired", 3, "missing", 0); !c.IsSame(later) || c.IsSame(Of(Paused, "why", "so")) {
-		t.Error("IsSame must be true if only a number differs, and false if the message differs")
+	c := Of(NodeNotReady, "node", "i-1", "why", "PLEG is not healthy").WithSince(noon)
+	if later := Of(NodeNotReady, "node", "i-1", "why", "no CNI"); !c.IsSame(later) || c.IsSame(Of(Paused, "why", "so")) {
+		t.Error("IsSame must be true if only a parameter differs, and false if the message differs")
 	}
+
 	text, err := json.Marshal(c)
-	const want = `{"what":"2 of 3 instances are ready, and 0 may be unavailable, so the next drain waits for one more",` +
-		`"cause":"2 of 3 instances are ready, and 0 may be unavailable, so the next drain waits for one more","code":"PaceWaits","messageID":"PaceWaits","who":"quorate",` +
-		`"since":"2026-03-01T12:00:00Z","args":{"desired":3,"missing":0,"working":2}}`
+	const want = `{"what":"node i-1 is not ready: PLEG is not healthy","cause":"node i-1 is not ready: PLEG is not healthy",` +
+		`"reason":"node i-1 is not ready","details":"PLEG is not healthy","code":"Validating","messageID":"NodeNotReady","who":"quorate",` +
+		`"since":"2026-03-01T12:00:00Z","args":{"node":"i-1","why":"PLEG is not healthy"}}`
 	if err != nil || string(text) != want {
 		t.Errorf("Marshal = %s, %v; want the message, cause, code, actor, time and parameters", text, err)
 	}

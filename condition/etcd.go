@@ -172,8 +172,8 @@ var (
 
 	MemberDamaged = CodeMemberDamaged.define("MemberDamaged", message{
 		actor: Operator,
-		text: "member {member} of etcd {etcd} in {zone}: {why}. Its data is on its volume, so replacing the instance would not " +
-			"help: {do}",
+		text: "member {member} of etcd {etcd} in {zone} is damaged: {why}. Its data is on its volume, so replacing the instance " +
+			"would not help: {do}",
 		remedy:      `to give it an empty volume, set quorate.dev/replace-volume: "{volume}"`,
 		explanation: "A new instance would attach the same volume with the same damaged data.",
 	})

@@ -10,6 +10,7 @@ var (
 		actor:  Author,
 		text:   "{why}",
 		remedy: "run quorate validate",
+		reason: "the manifests are not valid",
 		explanation: "Quorate neither plans nor applies files that have an error. It still checks their clusters and replaces failed " +
 			"nodes, using the last valid manifests.",
 	})

@@ -203,8 +203,9 @@ var (
 	CodeQuotaExceeded = defineCode("QuotaExceeded", "The change would exceed a service quota. Have AWS raise it.")
 
 	QuotaExceeded = CodeQuotaExceeded.define("QuotaExceeded", message{
-		actor:       Operator,
-		text:        "the account has a quota of {limit} {what} in {region} and uses {used}, so there is no room for {more} more; {do}",
+		actor: Operator,
+		text: "a quota is too low: the account has a quota of {limit} {what} in {region} and uses {used}, so there is no room for " +
+			"{more} more; {do}",
 		remedy:      "ask AWS to raise the quota {quota} of {service}, or remove some",
 		explanation: "The plan would exceed an AWS service quota and fail partway through.",
 	})

@@ -131,7 +131,7 @@ var (
 
 	RestoreCommandQueued = CodeRestoreImpossible.define("RestoreCommandQueued", message{
 		actor:  Operator,
-		text:   "another restore is queued in {url}; {do}",
+		text:   "another restore is queued in the backup store: {url}; {do}",
 		remedy: "delete that object",
 		explanation: "etcd-manager-ctl has left a command that etcd-manager has not executed yet. It would run before or after this " +
 			"restore.",

@@ -352,7 +352,7 @@ var (
 
 	PaceWaits = CodePaceWaits.define("PaceWaits", message{
 		actor:       Service,
-		text:        "{working} of {desired} instances are ready, and {missing} may be unavailable, so the next drain waits for one more",
+		text:        "the next drain waits until another node is ready: the group has {ready} ready, and must keep {needed} while one is drained",
 		explanation: "maxUnavailable and maxSurge in the group's rollingUpdate settings limit how many instances are replaced at once.",
 	})
 

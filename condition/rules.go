@@ -10,6 +10,7 @@ var (
 		actor:       Author,
 		text:        "{why}",
 		remedy:      "correct quorate.yaml",
+		reason:      "quorate.yaml is not valid",
 		explanation: "quorate.yaml has an error. Quorate does not skip a rule that it cannot read.",
 	})
 

@@ -297,7 +297,7 @@ func (n Node) isDrainable() bool { return n.HasAccess && n.Error == "" && n.Read
 func (r Replacement) pendingDrains() condition.Condition {
 	var waits []condition.Condition
 	if name := r.findBalancerInState(health.Draining); name != "" {
-		target := fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)
+		target := fmt.Sprintf("instance %s in %s (%s)", r.ID, r.Zone, name)
 		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", target))
 	}
 

@@ -57,7 +57,7 @@ func TestReplacementNext(t *testing.T) {
 		"also if it is unhealthy, for it may yet recover": {with(outOfService(), func(m *Replacement) { m.Balancers[0].State, m.Unhealthy = health.Registered, true }), Deregister, ""},
 		"but not those that are witnesses of a repair":    {with(outOfService(), func(m *Replacement) { m.Balancers[0].State, m.Unhealthy, m.Repair = health.Registered, true, true }), TransferLeadership, ""},
 		"while they drain its pods are moved":             {with(outOfService(), func(m *Replacement) { m.Balancers[0].State, m.Node.Drained = health.Draining, false }), Drain, ""},
-		"open connections are waited for":                 {with(outOfService(), func(m *Replacement) { m.Balancers[0].State = health.Draining }), "", "connections are being drained from instance i-a in 1a at api"},
+		"open connections are waited for":                 {with(outOfService(), func(m *Replacement) { m.Balancers[0].State = health.Draining }), "", "connections are being drained from instance i-a in 1a (api)"},
 		"blocked pods are waited for":                     {with(outOfService(), func(m *Replacement) { m.Node.RemainingPods = drainingReason("pod a/b of Deployment/b: budget") }), "", "being drained: pod a/b of Deployment/b: budget"},
 		"both are said": {with(outOfService(), func(m *Replacement) {
 			m.Balancers[0].State, m.Node.RemainingPods = health.Draining, drainingReason("pod a/b")

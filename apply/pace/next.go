@@ -157,7 +157,7 @@ func (s groupState) waitReason() condition.Condition {
 	if s.CanarySpent && !s.canaryReady {
 		return condition.Of(condition.CanaryLost)
 	}
-	return condition.Of(condition.PaceWaits, "working", s.available, "desired", s.Desired, "missing", s.maxUnavailable)
+	return condition.Of(condition.PaceWaits, "ready", s.available, "needed", s.Desired-s.maxUnavailable)
 }
 
 // terminationWait returns the reason to wait while instances are terminating, or the zero condition if none are.

@@ -61,8 +61,8 @@ func TestCheckReportsWhatAWSWouldReject(t *testing.T) {
 		"quotas that do not": {
 			setUp: func(r *awssim.Region) { r.SetQuotas(map[string]float64{"L-F678F1CE": 0, "L-1216C47A": 5}) },
 			problems: []string{
-				"autoscaling-group/nodes: the account has a quota of 5 vCPUs of on-demand instances",
-				"vpc/ha: the account has a quota of 0 VPCs in us-east-1 and uses 0, so there is no room for 1 more",
+				"autoscaling-group/nodes: a quota is too low: the account has a quota of 5 vCPUs of on-demand instances",
+				"vpc/ha: a quota is too low: the account has a quota of 0 VPCs in us-east-1 and uses 0, so there is no room for 1 more",
 			},
 		},
 		"addresses that AWS manages count against no quota": {
