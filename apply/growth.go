@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -25,14 +26,19 @@ func (e *executor) growWorkers(ctx context.Context) (outcomes []Outcome) {
 	r := e.newRunner()
 	isUnfinished := func(out Outcome) bool { return out.State != Done }
 	for _, change := range e.in.Growth {
-		// The autoscaler's addon relies on the groups, and the channel on the addon.
-		if change.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(outcomes, isUnfinished) {
-			break
+		// Hooks and the autoscaler's addon rely on the groups, and the channel on the addon.
+		if change.Ref.Kind != topology.KindAutoScalingGroup && slices.ContainsFunc(outcomes, isUnfinished) {
+			continue
+		}
+
+		var act action.Action = action.Update{Change: change}
+		if change.Effect == diff.Create {
+			act = action.Create{Resource: change.Want}
 		}
 
 		out := r.RunOne(ctx, change.Ref, change.Effect, func(ctx context.Context, out *Outcome) error {
 			ctx = e.withTurnPermits(ctx, change, rollout.ScopeNone)
-			return e.execute(ctx, "rollout", action.Do(action.Update{Change: change}), out)
+			return e.execute(ctx, "rollout", action.Do(act), out)
 		})
 		r.Progress(out)
 		outcomes = append(outcomes, out)

@@ -105,7 +105,7 @@ var (
 
 	ContentUnknown = CodeWaitingForAWS.define("ContentUnknown", message{
 		actor:       AWS,
-		text:        "its content is not known yet: {why}",
+		text:        "Quorate writes it in a later reconcile: {why}",
 		explanation: "The boot configuration depends on an address that AWS has not assigned yet, or on keys that do not exist yet.",
 	})
 

@@ -12,6 +12,7 @@ var (
 		text:  "Quorate has stopped writing {resource}: {difference}; {do}",
 		remedy: "revert the change, or put the value that AWS reports into the manifest; to write it again, set " +
 			"quorate.dev/confirm: {confirm}",
+		forwardRemedy: "put the value that AWS reports into the manifest; to write it again, set quorate.dev/confirm: {confirm}",
 		explanation: "AWS accepted the change, but keeps reporting something else. It may store the value in another form, or another " +
 			"tool may be changing it back. No node is replaced for it. Changes that do not depend on it go on, but deletions wait.",
 	})
@@ -23,9 +24,10 @@ var (
 		"A replaced node needs replacing again. Remove the cause that the message names.")
 
 	ReplacementLimitReached = CodeReplacementLimitReached.define("ReplacementLimitReached", message{
-		actor:  Operator,
-		text:   "{group} is not rolled a second time: its new instance {instance} is also {why}; {do}",
-		remedy: "remove that cause, or revert the change; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
+		actor:         Operator,
+		text:          "{group} is not rolled a second time: its new instance {instance} is also {why}; {do}",
+		remedy:        "remove that cause, or revert the change; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
+		forwardRemedy: "remove that cause; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
 		explanation: "One change replaces each node once. A replacement needs replacing for the same reason, so another one would " +
 			"probably not help. If the replacement had worked without that reason, one more round a day is allowed. " +
 			"Broken nodes are still repaired.",
@@ -48,9 +50,10 @@ var (
 		"The first new instance disappeared before it was Ready. Revert the change, or let the group launch another.")
 
 	CanaryLost = CodeCanaryLost.define("CanaryLost", message{
-		actor:  Operator,
-		text:   "the new instances were removed before any became Ready, so no other node is taken out; {do}",
-		remedy: "revert the change, or raise the group's desired capacity by one to try another instance",
+		actor:         Operator,
+		text:          "the new instances were removed before any became Ready, so no other node is taken out; {do}",
+		remedy:        "revert the change, or raise the group's desired capacity by one to try another instance",
+		forwardRemedy: "commit a fix, or raise the group's desired capacity by one to try another instance",
 		explanation: "Until a new node has worked, a group loses at most one old node. An autoscaler removes an instance that does not " +
 			"register, and lowers the desired capacity. With a new launch template, the rollout halts after quorate.dev/ready-within.",
 	})

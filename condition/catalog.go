@@ -21,6 +21,8 @@ type message struct {
 	shortRemedy string
 	// safeRemedy replaces a remedy that suggests terminating a control-plane instance, while etcd cannot spare that.
 	safeRemedy string
+	// forwardRemedy replaces a remedy that suggests a revert, while Quorate would refuse that.
+	forwardRemedy string
 	// explanation gives background. It appears only in the documentation.
 	explanation string
 

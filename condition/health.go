@@ -14,6 +14,14 @@ var (
 		explanation: "The Kubernetes API fails. Pods that are running keep running.",
 	})
 
+	QuorumInDoubt = CodeQuorumLost.define("QuorumInDoubt", message{
+		actor:  Operator,
+		text:   "etcd {etcd} may have lost quorum: its members in {zones} do not answer, the others have no leader, and the API is down",
+		remedy: "{first}follow docs/how-to/on-call.md#quorum-is-lost",
+		explanation: "The members that do not answer are a majority. If Quorate is only cut off from them, they still work, so check " +
+			"them before you confirm a restore.",
+	})
+
 	QuorumUnproven = CodeQuorumLost.define("QuorumUnproven", message{
 		actor:       Operator,
 		text:        "etcd {etcd} may have no quorum: {healthy} of {voters} members are known to be healthy",
@@ -41,7 +49,7 @@ var (
 	})
 )
 
-// The code ControlPlaneMissing, and its message.
+// The code ControlPlaneMissing, and its messages.
 var (
 	CodeControlPlaneMissing = defineCode("ControlPlaneMissing", "The cluster has no control-plane group in AWS.")
 
@@ -49,8 +57,14 @@ var (
 		actor:  Operator,
 		text:   "the cluster has no control plane",
 		remedy: "run quorate plan",
-		explanation: "AWS has no Auto Scaling group for the control plane. That is normal before a cluster is created, and after it is " +
-			"deleted.",
+		explanation: "AWS has no Auto Scaling group for the control plane. Someone has deleted the groups, or the " +
+			"cluster.",
+	})
+
+	NotCreated = CodeControlPlaneMissing.define("NotCreated", message{
+		actor:       Service,
+		text:        "the cluster has not been created yet",
+		explanation: "The sync status says what its creation waits for.",
 	})
 )
 
@@ -163,23 +177,40 @@ var (
 	})
 
 	NodesNeverJoin = CodeWorkerDown.define("NodesNeverJoin", message{
-		actor:  Operator,
-		text:   "{group} cannot add a node: {count} instances in a row were removed before they joined",
-		remedy: "{first}revert or fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
+		actor:         Operator,
+		text:          "{group} cannot add a node: {count} instances in a row were removed before they joined",
+		remedy:        "{first}revert or fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
+		forwardRemedy: "{first}fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
 		explanation: "An autoscaler removes an instance that does not register, so the group may have all the nodes that it asks for. " +
 			"This ends when a new node joins, or when the group gets another launch template, gets a maxSize of 0, or is deleted.",
 	})
 )
 
-// The code WorkersMissing, and its message.
+// The code WorkersMissing, and its messages.
 var (
-	CodeWorkersMissing = defineCode("WorkersMissing", "A worker group has fewer instances than it should. Read its scaling activities.")
+	CodeWorkersMissing = defineCode("WorkersMissing", "A group has fewer instances than it should. Find out what keeps it from launching them.")
 
 	WorkersMissing = CodeWorkersMissing.define("WorkersMissing", message{
 		actor:       Operator,
 		text:        "{group} has only {count} of {least} instances",
 		remedy:      "run aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {group}",
 		explanation: "Auto Scaling has not launched the missing instances, for example for lack of capacity.",
+	})
+
+	GroupDeleted = CodeWorkersMissing.define("GroupDeleted", message{
+		actor:  Operator,
+		text:   "{group} has been deleted in AWS",
+		remedy: "if it does not return, do what the sync status says: end the pause, or confirm the correction",
+		explanation: "The manifests that were last applied have this group. Quorate creates it again as it was, without waiting for a " +
+			"window, unless the cluster is paused or only reports drift.",
+	})
+
+	GroupScaledDown = CodeWorkersMissing.define("GroupScaledDown", message{
+		actor:  Operator,
+		text: "{group} has been scaled down in AWS: it has {count} instances, and its minSize is {least}",
+		remedy: "commit the lower minSize, or do what the sync status says: end the pause, or confirm the correction",
+		explanation: "The group's minimum size in AWS is below the one that was last applied. Quorate raises it again, without waiting " +
+			"for a window, unless the cluster is paused or only reports drift.",
 	})
 )
 

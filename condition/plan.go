@@ -537,7 +537,7 @@ var (
 	UnmanagedRuleExposes = CodeUnmanagedRuleExposes.define("UnmanagedRuleExposes", message{
 		actor: Author,
 		text:  "an unmanaged rule exposes {services}: {rules}; {do}",
-		remedy: "revoke it in AWS, or set quorate.dev/remove-unmanaged: exposed; to keep it, add {overrides} to " +
+		remedy: "revoke it in AWS, or set quorate.dev/remove-unmanaged: {entries}; to keep it, add {overrides} to " +
 			"quorate.dev/lifecycle-overrides",
 		shortRemedy: "revoke it in AWS",
 		explanation: "Someone added a security group rule that the manifests do not have. Like kops update cluster, Quorate keeps it. " +

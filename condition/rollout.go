@@ -8,29 +8,32 @@ var (
 		"A change made a new node unhealthy, so its rollout has halted. Commit a fix, revert, or confirm a retry.")
 
 	RollHalted = CodeRollHalted.define("RollHalted", message{
-		actor:       Author,
-		text:        "{story}{state}: {do}",
-		remedy:      "revert the change, fix it, or set quorate.dev/confirm: {confirm}",
-		shortRemedy: "revert, or set quorate.dev/confirm: {confirm}",
+		actor:         Author,
+		text:          "{story}{state}: {do}",
+		remedy:        "revert the change, fix it, or set quorate.dev/confirm: {confirm}",
+		shortRemedy:   "revert, or set quorate.dev/confirm: {confirm}",
+		forwardRemedy: "commit a fix, or set quorate.dev/confirm: {confirm}",
 		explanation: "A new instance, a workload or a health check did not become healthy during the rollout. The halt ends when a " +
 			"commit changes the launch template that failed or an addon of that rollout, or when you confirm a retry. Changes that " +
 			"replace no instance are still applied.",
 	})
 
 	RecordLost = CodeRollHalted.define("RecordLost", message{
-		actor:  Author,
-		text:   "halted: the record of the rollout of {group} is lost",
-		remedy: "revert, or check pods and set quorate.dev/confirm: {confirm}",
+		actor:         Author,
+		text:          "halted: the record of the rollout of {group} is lost",
+		remedy:        "revert, or check pods and set quorate.dev/confirm: {confirm}",
+		forwardRemedy: "check pods, and set quorate.dev/confirm: {confirm}",
 		explanation: "The state store no longer has rollout.json, so Quorate cannot tell what the rollout has broken. Check your " +
 			"workloads before you confirm: what fails now counts as having failed before. Repairs and more capacity do not wait.",
 	})
 
 	RollStillHalted = CodeRollHalted.define("RollStillHalted", message{
-		actor:       Author,
-		text:        "the rollout of {group} has halted",
-		remedy:      "revert the change, fix it, or set quorate.dev/confirm: {confirm}",
-		shortRemedy: "revert, or set quorate.dev/confirm: {confirm}",
-		explanation: "No instance is replaced until a commit changes the launch template that failed, or you confirm a retry.",
+		actor:         Author,
+		text:          "the rollout of {group} has halted",
+		remedy:        "revert the change, fix it, or set quorate.dev/confirm: {confirm}",
+		shortRemedy:   "revert, or set quorate.dev/confirm: {confirm}",
+		forwardRemedy: "commit a fix, or set quorate.dev/confirm: {confirm}",
+		explanation:   "No instance is replaced until a commit changes the launch template that failed, or you confirm a retry.",
 	})
 )
 
@@ -40,44 +43,49 @@ var (
 		"A workload, node or check got worse during a rollout. Repair it, or tell Quorate to ignore it.")
 
 	HealthRegressed = CodeHealthRegressed.define("HealthRegressed", message{
-		actor:       Operator,
-		text:        "halted: {why}",
-		remedy:      "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
-		shortRemedy: "revert, or set quorate.dev/ignore-health: {id}",
+		actor:         Operator,
+		text:          "halted: {why}",
+		remedy:        "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
+		shortRemedy:   "revert, or set quorate.dev/ignore-health: {id}",
+		forwardRemedy: "fix it, or set quorate.dev/ignore-health: {id}",
 		explanation: "A node, workload or health check was healthy when the rollout started, and has not recovered in time. The rollout " +
 			"continues automatically once it is healthy again.",
 	})
 
 	WorkloadHalted = CodeHealthRegressed.define("WorkloadHalted", message{
-		actor:       Operator,
-		text:        "halted: {why}{state}",
-		remedy:      "revert the change, fix the workload, or set quorate.dev/confirm: {confirm}",
-		shortRemedy: "revert, or set quorate.dev/confirm: {confirm}",
+		actor:         Operator,
+		text:          "halted: {why}{state}",
+		remedy:        "revert the change, fix the workload, or set quorate.dev/confirm: {confirm}",
+		shortRemedy:   "revert, or set quorate.dev/confirm: {confirm}",
+		forwardRemedy: "fix the workload, or set quorate.dev/confirm: {confirm}",
 		explanation: "An evicted workload fails on a group's new nodes, or does not fit them. It still runs on old nodes, or has no ready " +
 			"pod left. The group launches its earlier template again, and no node is replaced. The rollout continues if the workload " +
 			"recovers on a new node, or is in quorate.dev/ignore-health.",
 	})
 
 	WorkloadDown = CodeHealthRegressed.define("WorkloadDown", message{
-		actor:       Operator,
-		text:        "{id} has no ready pod: {why}",
-		remedy:      "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
-		explanation: "A replicated workload that has not recovered from a drain has lost its last ready pod.",
+		actor:         Operator,
+		text:          "{id} has no ready pod: {why}",
+		remedy:        "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
+		forwardRemedy: "{first}fix the workload, or set quorate.dev/ignore-health: {id}",
+		explanation:   "A replicated workload that has not recovered from a drain has lost its last ready pod.",
 	})
 
 	WorkloadNotRecovered = CodeHealthRegressed.define("WorkloadNotRecovered", message{
-		actor:  Operator,
-		text:   "{why}",
-		remedy: "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
+		actor:         Operator,
+		text:          "{why}",
+		remedy:        "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
+		forwardRemedy: "{first}fix the workload, or set quorate.dev/ignore-health: {id}",
 		explanation: "Quorate drained a node, and a workload has not got its pods back within quorate.dev/ready-within. The cluster is " +
 			"Degraded, also in a pause or outside a window, until the workload recovers, is scaled down or is deleted.",
 	})
 
 	Degraded = CodeHealthRegressed.define("Degraded", message{
-		actor:       Operator,
-		text:        "{why}",
-		remedy:      "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
-		shortRemedy: "revert, or set quorate.dev/ignore-health: {id}",
+		actor:         Operator,
+		text:          "{why}",
+		remedy:        "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
+		shortRemedy:   "revert, or set quorate.dev/ignore-health: {id}",
+		forwardRemedy: "fix it, or set quorate.dev/ignore-health: {id}",
 		explanation: "A node, workload or health check was healthy before the latest rollout, and is not now. Environments that " +
 			"quorate.yaml orders after this one do not get the change until it recovers.",
 	})
@@ -135,13 +143,20 @@ var (
 // The code NodesHeld, and its messages.
 var (
 	CodeNodesHeld = defineCode("NodesHeld",
-		"Outdated nodes stay because of drainAndTerminate: false. Release them when you want them replaced.")
+		"Outdated nodes stay until you ask for their replacement.")
 
 	NodesHeld = CodeNodesHeld.define("NodesHeld", message{
 		actor:       Author,
 		text:        "{nodes} held in {groups}; {do}",
 		remedy:      "to have them replaced, remove rollingUpdate.drainAndTerminate: false",
 		explanation: "With drainAndTerminate: false, only new nodes get a change.",
+	})
+
+	NodesKeepSetting = CodeNodesHeld.define("NodesKeepSetting", message{
+		actor:       Author,
+		text:        "{nodes}; {do}",
+		remedy:      "{remedy}",
+		explanation: "As with kops, a change of a group's subnets or mixedInstancesPolicy applies only to the nodes that it launches later.",
 	})
 
 	HeldNodesTooOld = CodeNodesHeld.define("HeldNodesTooOld", message{
@@ -316,9 +331,10 @@ var (
 	})
 
 	LabelsReset = CodeRelabeling.define("LabelsReset", message{
-		actor:  Service,
-		text:   "something has changed the new labels of node {node} back",
-		remedy: "if that goes on, stop the controller that does it, or revert the commit",
+		actor:         Service,
+		text:          "something has changed the new labels of node {node} back",
+		remedy:        "if that goes on, stop the controller that does it, or revert the commit",
+		forwardRemedy: "if that goes on, stop the controller that does it, or commit the old labels",
 		explanation: "Quorate sets them again, and relabels no further node meanwhile. With the feature flag CacheNodeidentityInfo, " +
 			"kops-controller restores old labels for up to an hour, or until it is restarted.",
 	})
@@ -336,9 +352,10 @@ var (
 	})
 
 	TargetsNeeded = CodePaceWaits.define("TargetsNeeded", message{
-		actor:  Service,
-		text:   "instance {instance} stays in service, because load balancer {balancer} {why}",
-		remedy: "if that lasts, repair the other targets, revert the change, or set quorate.dev/ignore-health: {id}",
+		actor:         Service,
+		text:          "instance {instance} stays in service, because load balancer {balancer} {why}",
+		remedy:        "if that lasts, repair the other targets, revert the change, or set quorate.dev/ignore-health: {id}",
+		forwardRemedy: "if that lasts, repair the other targets, or set quorate.dev/ignore-health: {id}",
 		explanation: "A healthy target leaves only if its load balancer keeps as many as it has had during the change, less maxUnavailable. " +
 			"If only the nodes with certain pods are healthy, as with externalTrafficPolicy: Local, they leave one at a time.",
 	})
@@ -521,7 +538,7 @@ var (
 
 	ControlPlaneRecovers = CodeControlPlaneRecovers.define("ControlPlaneRecovers", message{
 		actor: Service,
-		text:  "the control plane in {zone} is not ready{since}: {missing}",
+		text:  "the control-plane node in {zone} has yet to become ready{since}: {missing}",
 		explanation: "A control-plane instance is booting, or its etcd members are catching up. If that takes too long, Quorate " +
 			"replaces the instance.",
 	})

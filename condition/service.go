@@ -150,7 +150,7 @@ var (
 
 	BehindStep = CodeLeftToNext.define("BehindStep", message{
 		actor:       Service,
-		text:        "it comes after {step}",
+		text:        "this change waits until {step} has been changed",
 		explanation: "This step depends on another. quorate plan shows the order.",
 	})
 

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 var clusterRules = []rule{
@@ -18,6 +19,7 @@ var clusterRules = []rule{
 	{name: "the version of kops is tested", check: kopsVersionRule},
 	{name: "the state store is a bucket", check: stateStoreRule},
 	{name: "locations are remote", check: locationRule},
+	{name: "file assets and hooks reach a node", check: assetRoleRule},
 	{name: "there is a network plugin", check: pluginRule},
 	{name: "the API does not use a Classic Load Balancer", check: loadBalancerRule},
 	{name: "the hosted zone is valid and DNS names are unique", check: recordRule},
@@ -103,6 +105,31 @@ func stateStoreRule(m manifest, r *report) {
 		r.errorf(m.Source, "spec.configBase",
 			"this is the folder of a cluster named %s; write %s%s, or correct metadata.name",
 			folder, store, m.Name())
+	}
+}
+
+// assetRoleRule warns about a role of a file asset or a hook that kops does not know. kops then gives it to no node, and says nothing.
+func assetRoleRule(m manifest, r *report) {
+	// kops converts Master for hooks, and not for file assets.
+	knownRoles := map[string][]string{
+		"fileAssets": {"ControlPlane", "APIServer", "Node", "Bastion"},
+		"hooks":      {"ControlPlane", "APIServer", "Node", "Bastion", "Master"},
+	}
+
+	check := func(source kopsspec.Source, spec map[string]any) {
+		for field, known := range knownRoles {
+			for path, role := range stringsAt(spec, "spec", field+"[].roles[]") {
+				if !slices.Contains(known, role) {
+					r.warnf(source, path, "kops ignores the role %q in %s, so no node gets this for it; write ControlPlane, APIServer or Node",
+						role, field)
+				}
+			}
+		}
+	}
+
+	check(m.Source, m.Raw)
+	for _, group := range m.groups {
+		check(group.Source, group.Raw)
 	}
 }
 

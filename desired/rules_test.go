@@ -83,6 +83,11 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("s3://state", "gs://state", `spec.configBase: "gs://state.example.com/k.example.com" is not a state store; write s3://BUCKET/k.example.com`),
 		replaceCase("  configBase: s3://state.example.com/k.example.com\n", "", `spec.configBase: the cluster has no state store`),
 	},
+	"file assets and hooks reach a node": {
+		inClusterSpec("fileAssets: [{name: a, roles: [Node, Master]}]", `warning: spec.fileAssets[0].roles[1]: kops ignores the role "Master"`),
+		inClusterSpec("hooks: [{name: a, roles: [Master, node]}]", `warning: spec.hooks[0].roles[1]: kops ignores the role "node"`),
+		inNodesSpec("fileAssets: [{name: a, roles: [Worker]}]", `warning: spec.fileAssets[0].roles[0]: kops ignores the role "Worker"`),
+	},
 	"locations are remote": {
 		inClusterSpec("serviceAccountIssuerDiscovery: {discoveryStore: gs://issuer/k}", `spec.serviceAccountIssuerDiscovery.discoveryStore: "gs://issuer/k" is not a bucket`),
 		inClusterSpec("keyStore: /etc/pki", `spec.keyStore: "/etc/pki" is not a bucket`),

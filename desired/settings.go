@@ -61,6 +61,8 @@ type Settings struct {
 	SpecDigest string `json:"specDigest,omitempty"`
 	// Rolling has the rolling update settings of each group.
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
+	// MinSizes has the minSize that was last applied to each group, except for bastions and groups that may have no instance.
+	MinSizes map[topology.Ref]int `json:"minSizes,omitempty"`
 	// Annotations are the quorate.dev annotations by instance group name, with those of the Cluster under "". The state store has
 	// the rest of the manifests.
 	Annotations map[string]map[string]string `json:"annotations,omitempty"`

@@ -236,6 +236,7 @@ var uncompared = map[string]string{
 	"LoadBalancer.AWSName":               "the Name tag identifies the load balancer; its AWS name cannot change",
 	"ClassicELB.AWSName":                 "the Name tag identifies the load balancer; its AWS name cannot change",
 	"SecurityGroupRule.*":                "these fields together identify the rule; only its tags are compared",
+	"SecurityGroupRule.ForService":       "only decides whether an unmanaged rule is reported",
 	"VPCCIDR.CIDR":                       "identifies the resource",
 	"DNSRecord.Zone":                     "Quorate reads records only from the hosted zone in the manifest",
 	"StoreFile.Path":                     "identifies the resource",

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -57,6 +58,38 @@ func describeExposure(r topology.Resource, want topology.Topology) string {
 		}
 	}
 	return strings.Join(slices.Compact(services), ", ")
+}
+
+// maxWorldBits is the longest prefix that counts as the world. It is shorter than that of any private IPv4 range, and catches those who
+// write 0.0.0.0/0 as two halves.
+const maxWorldBits = 7
+
+// describeOpenPorts returns the ports that the security group rule r opens to the world, such as "tcp port 10250". It returns "" for
+// any other resource, for a rule of a Service's load balancer, and if the manifests open those ports too.
+func describeOpenPorts(r topology.Resource, want topology.Topology) string {
+	rule, _ := r.(topology.SecurityGroupRule)
+	isWorld := rule.CIDR.IsValid() && rule.CIDR.Bits() <= maxWorldBits && !rule.CIDR.Addr().IsPrivate()
+	if rule.Direction != topology.Ingress || !isWorld || rule.ForService {
+		return ""
+	}
+
+	for _, desired := range topology.Of[topology.SecurityGroupRule](want) {
+		coversPorts := desired.Protocol == rule.Protocol && desired.FromPort <= rule.FromPort && rule.ToPort <= desired.ToPort
+		isIngressOfGroup := desired.Group == rule.Group && desired.Direction == topology.Ingress
+		if isIngressOfGroup && (coversPorts || desired.Protocol == allProtocols) && coversSource(desired, rule) {
+			return ""
+		}
+	}
+
+	switch {
+	case rule.Protocol == allProtocols:
+		return "all ports"
+	case rule.Protocol != "tcp" && rule.Protocol != "udp":
+		return "the protocol " + rule.Protocol
+	case rule.FromPort == rule.ToPort:
+		return fmt.Sprintf("%s port %d", rule.Protocol, rule.FromPort)
+	}
+	return fmt.Sprintf("%s ports %d to %d", rule.Protocol, rule.FromPort, rule.ToPort)
 }
 
 // isAccessDesired reports whether a desired ingress rule of the same security group opens the port to the source of rule.

@@ -16,7 +16,7 @@ type LostSetting struct {
 	Group topology.Ref
 	// InstanceGroup is the group's name in the manifests.
 	InstanceGroup string
-	// Setting is worded to follow "runs on", such as "Spot instances" or "m5.large".
+	// Setting is worded to follow "runs", such as "on Spot instances", "on m5.large" or "in subnet us-east-1a".
 	Setting string
 	// Instances has the IDs of the instances that keep the setting.
 	Instances []string
@@ -24,7 +24,7 @@ type LostSetting struct {
 
 // String counts the nodes, and names the setting.
 func (s LostSetting) String() string {
-	return fmt.Sprintf("%s on %s, which group %s no longer launches",
+	return fmt.Sprintf("%s %s, which group %s no longer uses",
 		printable.Count(len(s.Instances), "node still runs", "nodes still run"), s.Setting, s.InstanceGroup)
 }
 
@@ -74,14 +74,20 @@ func (p Policy) findLostSettings(plan Plan, group topology.AutoScalingGroup, ins
 		hasLostSpot := instance.Spot && !launchesSpot
 		isLeftToAWS := hasLostSpot && change.ReplacedByAWS > 0
 
+		var setting string
 		switch {
 		case ContainsInstance(change.Old, instance), plan.IsHeld(instance), isLeftToAWS:
 			continue
 		case hasLostSpot:
-			ids["Spot instances"] = append(ids["Spot instances"], instance.ID)
+			setting = "on Spot instances"
 		case !group.Mixed.MayLaunchType(template, instance.InstanceType):
-			ids[instance.InstanceType] = append(ids[instance.InstanceType], instance.ID)
+			setting = "on " + instance.InstanceType
+		case !instance.Subnet.IsZero() && !slices.Contains(group.Subnets, instance.Subnet):
+			setting = "in subnet " + instance.Subnet.Name
+		default:
+			continue
 		}
+		ids[setting] = append(ids[setting], instance.ID)
 	}
 
 	var lost []LostSetting

@@ -23,6 +23,7 @@ func TestNodesThatKeepALostSettingAreCounted(t *testing.T) {
 	for name, tc := range map[string]struct {
 		before, after topology.MixedInstances
 		maxPrice      string
+		subnet        string
 		rolling       topology.RollingUpdate
 
 		wantEffect        Effect
@@ -32,10 +33,10 @@ func TestNodesThatKeepALostSettingAreCounted(t *testing.T) {
 		"a Spot node outlives its policy": {
 			before:     mixedPolicy(0),
 			wantEffect: InPlace,
-			wantLost:   []string{"Spot instances"},
+			wantLost:   []string{"on Spot instances"},
 		},
 		"adopting a group with such a node changes nothing": {
-			wantLost: []string{"Spot instances"},
+			wantLost: []string{"on Spot instances"},
 		},
 		"the template asks for Spot Instances": {
 			maxPrice: "0.1",
@@ -44,7 +45,12 @@ func TestNodesThatKeepALostSettingAreCounted(t *testing.T) {
 			before:     mixedPolicy(0, "m5.large", "m6i.large"),
 			after:      mixedPolicy(0, "m6i.large"),
 			wantEffect: InPlace,
-			wantLost:   []string{"m5.large"},
+			wantLost:   []string{"on m5.large"},
+		},
+		"the group no longer has the node's subnet": {
+			maxPrice: "0.1",
+			subnet:   "full",
+			wantLost: []string{"in subnet full"},
 		},
 		"the policy loses another type": {
 			before:     mixedPolicy(0, "m5.large", "m6i.large"),
@@ -85,9 +91,15 @@ func TestNodesThatKeepALostSettingAreCounted(t *testing.T) {
 				Spot:         true,
 				Launched:     now.Add(-time.Hour),
 			}}
+			resources := []topology.Resource{launched}
+			if tc.subnet != "" {
+				subnet := topology.Subnet{Name: tc.subnet, Ownership: topology.Owned}
+				instances[0].Subnet = subnet.Ref()
+				resources = append(resources, subnet)
+			}
 			policy := Policy{Now: now, Rolling: map[topology.Ref]topology.RollingUpdate{have.Ref(): tc.rolling}}
 
-			plan := policy.Between(newTopology(t, launched, want), newTopology(t, launched, have), instances)
+			plan := policy.Between(newTopology(t, append(resources, want)...), newTopology(t, append(resources, have)...), instances)
 
 			change := plan.Change(have.Ref())
 			if change.Effect != tc.wantEffect {

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 
@@ -48,9 +49,11 @@ func instanceRoles(cluster string) []string {
 // Unmanaged is an item that was added to the cluster outside Quorate.
 type Unmanaged struct {
 	Item
-	// Exposes names the services that a security group rule opens beyond what the manifests allow, such as "SSH". It is empty
-	// for all other items.
+	// Exposes names what a security group rule opens beyond what the manifests allow: a service such as "SSH", or any port that it
+	// opens to the world. It is empty for all other items.
 	Exposes string `json:"exposes,omitempty"`
+	// ExposesService is set if that is SSH, the Kubernetes API or etcd.
+	ExposesService bool `json:"-"`
 	// Remove is set if quorate.dev/remove-unmanaged lists the item.
 	Remove bool `json:"-"`
 }
@@ -71,7 +74,8 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 				continue
 			}
 
-			unmanaged := Unmanaged{Item: item, Exposes: describeExposure(actual, want)}
+			services := describeExposure(actual, want)
+			unmanaged := Unmanaged{Item: item, Exposes: cmp.Or(services, describeOpenPorts(actual, want)), ExposesService: services != ""}
 			unmanaged.Remove = slices.ContainsFunc(remove, unmanaged.matches)
 			found = append(found, unmanaged)
 		}
@@ -100,10 +104,16 @@ func listUndesiredItems(want topology.Topology, actual topology.Resource) []Item
 
 // matches reports whether an entry of quorate.dev/remove-unmanaged selects the item.
 func (u Unmanaged) matches(entry string) bool {
-	if entry == "exposed" && u.Exposes != "" {
-		return true
+	return entry == u.RemovalEntry() || topology.MatchName(entry, u.String())
+}
+
+// RemovalEntry returns the entry of quorate.dev/remove-unmanaged to suggest for the item. "exposed" covers no other port than those
+// of the services, because a workload may rely on it.
+func (u Unmanaged) RemovalEntry() string {
+	if u.ExposesService {
+		return "exposed"
 	}
-	return topology.MatchName(entry, u.String())
+	return u.String()
 }
 
 // removeWithGroups sets Remove on the launch template and the stored InstanceGroup manifest of each unmanaged group that is

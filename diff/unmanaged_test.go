@@ -35,23 +35,39 @@ func ingressRule(group topology.SecurityGroup, protocol string, from, to int, so
 func TestWhatAnUnmanagedRuleExposes(t *testing.T) {
 	masters, nodes := ownedGroup("masters"), ownedGroup("nodes")
 	ssh := ingressRule(nodes, "tcp", 22, 22, "10.0.0.0/8")
+	web := ingressRule(nodes, "tcp", 8000, 8100, "0.0.0.0/0")
+	ofService := ingressRule(nodes, "tcp", 31080, 31080, "0.0.0.0/0")
+	ofService.ForService = true
+
 	for _, c := range []struct {
 		rule topology.SecurityGroupRule
 		want string
+		// removed is set if quorate.dev/remove-unmanaged: exposed removes the rule.
+		removed bool
 	}{
-		{ingressRule(nodes, "tcp", 22, 22, "0.0.0.0/0"), "SSH"},
-		{ingressRule(nodes, "tcp", 22, 22, "::/0"), "SSH"},
-		{ingressRule(nodes, "tcp", 22, 22, "sg-vpn"), "SSH"},
-		{ingressRule(nodes, "tcp", 0, 65535, "10.1.0.0/16"), ""}, // the manifests allow SSH from there
-		{ingressRule(nodes, "udp", 22, 22, "0.0.0.0/0"), ""},
-		{ingressRule(nodes, "tcp", 443, 443, "0.0.0.0/0"), ""},
-		{ingressRule(masters, "-1", -1, -1, "sg-of-a-service"), ""},
-		{ingressRule(masters, "-1", -1, -1, "10.1.0.0/16"), "SSH, the Kubernetes API, etcd"},
-		{ingressRule(masters, "tcp", 4000, 4001, "10.1.0.0/16"), "etcd"},
+		{rule: ingressRule(nodes, "tcp", 22, 22, "0.0.0.0/0"), want: "SSH", removed: true},
+		{rule: ingressRule(nodes, "tcp", 22, 22, "::/0"), want: "SSH", removed: true},
+		{rule: ingressRule(nodes, "tcp", 22, 22, "sg-vpn"), want: "SSH", removed: true},
+		{rule: ingressRule(nodes, "tcp", 0, 65535, "10.1.0.0/16")}, // the manifests allow SSH from there
+		{rule: ingressRule(masters, "-1", -1, -1, "sg-of-a-service")},
+		{rule: ingressRule(masters, "-1", -1, -1, "10.1.0.0/16"), want: "SSH, the Kubernetes API, etcd", removed: true},
+		{rule: ingressRule(masters, "tcp", 4000, 4001, "10.1.0.0/16"), want: "etcd", removed: true},
+
+		{rule: ingressRule(nodes, "tcp", 10250, 10250, "0.0.0.0/0"), want: "tcp port 10250"},
+		{rule: ingressRule(nodes, "udp", 53, 54, "::/0"), want: "udp ports 53 to 54"},
+		{rule: ingressRule(nodes, "tcp", 443, 443, "128.0.0.0/1"), want: "tcp port 443"},
+		{rule: ingressRule(nodes, "tcp", 10250, 10250, "10.0.0.0/8")},
+		{rule: ingressRule(nodes, "tcp", 10250, 10250, "fc00::/7")},
+		{rule: ingressRule(nodes, "tcp", 8080, 8080, "0.0.0.0/0")}, // the manifests open it too
+		{rule: ofService},
 	} {
-		found := diff.FindUnmanaged(topologyOf(t, masters, nodes, ssh), topologyOf(t, masters, nodes, ssh, c.rule), nil, []string{"exposed"})
-		if len(found) != 1 || found[0].Exposes != c.want || found[0].Remove != (c.want != "") {
-			t.Errorf("%s: got %+v, want one rule that exposes %q", c.rule.Ref(), found, c.want)
+		want := topologyOf(t, masters, nodes, ssh, web)
+		have := topologyOf(t, masters, nodes, ssh, web, c.rule)
+
+		found := diff.FindUnmanaged(want, have, nil, []string{"exposed"})
+
+		if len(found) != 1 || found[0].Exposes != c.want || found[0].Remove != c.removed {
+			t.Errorf("%s: got %+v, want one rule that exposes %q, with Remove %t", c.rule.Ref(), found, c.want, c.removed)
 		}
 	}
 }

@@ -29,6 +29,9 @@ type SecurityGroupRule struct {
 	CIDR       netip.Prefix `json:"cidr,omitzero"`
 	Peer       Ref          `json:"peer,omitzero"` // a security group
 	PrefixList string       `json:"prefixList,omitempty"`
+	// ForService is set if a controller in the cluster has added the rule for the load balancer of a Service. It is only set on a
+	// rule that was read from AWS.
+	ForService bool `json:"forService,omitempty" default:""`
 	// Tags is empty for the rules that kops leaves without tags.
 	Tags      Tags      `json:"tags,omitempty"`
 	Ownership Ownership `json:"ownership"`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -35,6 +36,9 @@ func observeSecurityGroupRules(ctx context.Context, o *discovery) error {
 	return nil
 }
 
+// serviceRule matches the descriptions by which the AWS cloud controller and the AWS Load Balancer Controller find their own rules.
+var serviceRule = regexp.MustCompile(`kubernetes\.io/rule/nlb/|elbv2\.k8s\.aws/targetGroupBinding`)
+
 // convertSecurityGroupRules adds the rules of the observed security groups to the observed resources. A rule counts as owned if
 // the cluster owns its group or the rule has the cluster's tags.
 func convertSecurityGroupRules(o *discovery) {
@@ -50,6 +54,7 @@ func convertSecurityGroupRules(o *discovery) {
 			Direction:  topology.Ingress,
 			Protocol:   protocolName(aws.ToString(found.IpProtocol)),
 			PrefixList: aws.ToString(found.PrefixListId),
+			ForService: serviceRule.MatchString(aws.ToString(found.Description)),
 			Tags:       ec2Tags(found.Tags),
 		}
 		if aws.ToBool(found.IsEgress) {

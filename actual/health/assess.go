@@ -68,6 +68,7 @@ func assess(observed evidence, previous Report) Report {
 	a.checkEtcd()
 	a.checkKubernetesAPI()
 	a.checkControlPlaneNodes()
+	a.checkAppliedSizes()
 	a.checkRoutes() // before the workers and pods, which may fail because of a route
 	if a.canReadKubernetes() {
 		a.checkWorkers()
@@ -106,6 +107,8 @@ type assessment struct {
 	working map[topology.Role][]topology.Instance
 	// missingWorkers counts the instances that the groups and pools lack.
 	missingWorkers int
+	// lostWorkers is a finding of checkAppliedSizes about a group that should have workers, or zero.
+	lostWorkers condition.Condition
 
 	findings map[State][]condition.Condition
 	pending  []condition.Condition
@@ -129,12 +132,17 @@ func (a *assessment) reportDowntime() Report {
 // reportMissingControlPlane returns the report for a cluster without a control plane, which is expected if the cluster is new.
 func (a *assessment) reportMissingControlPlane() Report {
 	isNew := a.mayBeStarting() && (a.Intent.Changing || len(a.members) == 0)
-	missing := a.withSince(condition.Of(condition.ControlPlaneMissing))
+
+	state, finding := Down, condition.Of(condition.ControlPlaneMissing)
+	if isNew {
+		state, finding = Unknown, condition.Of(condition.NotCreated)
+	}
+
 	return Report{
-		State:      Down,
+		State:      state,
 		Expected:   isNew,
 		Starting:   isNew,
-		Findings:   []condition.Condition{missing},
+		Findings:   []condition.Condition{a.withSince(finding)},
 		ObservedAt: a.At,
 	}
 }
@@ -164,6 +172,9 @@ func (a *assessment) buildReport() Report {
 		}
 	}
 	report.Findings = a.sumUp(findings)
+	if a.Intent.Irreversible {
+		report.Findings = condition.WithoutReverts(report.Findings)
+	}
 	report.sightings = a.recordSightings(findings)
 
 	if !a.NoEtcdAccess {

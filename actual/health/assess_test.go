@@ -136,6 +136,17 @@ func sized(minimum, desired int) change {
 	}
 }
 
+// applied sets the minimum size that was last applied to a group.
+func applied(group string, minimum int) change {
+	return func(o *evidence) {
+		o.MinSizes = map[topology.Ref]int{topology.AutoScalingGroup{Name: group}.Ref(): minimum}
+	}
+}
+
+func onlyLeaderlessMemberAnswers(o *evidence) {
+	o.Etcd[0] = etcdEvidence{Quorum: Quorum{Name: "main", Voters: 3, Majority: 2}, Leaderless: true, Silent: 2, Unreachable: "timeout"}
+}
+
 func keepWorkers(count int) change {
 	return func(o *evidence) { o.Instances = o.Instances[:3+count] }
 }
@@ -229,6 +240,31 @@ func TestAssess(t *testing.T) {
 		"a group keeps growing":                  {[]step{{booting}, {after(20 * time.Minute), booting, joined}}, "Healthy 1 pending"},
 		"a rollout begins after a failure":       {[]step{{terminate(0)}, {rolling, terminate(0)}}, "Degraded ControlPlaneNodeDown"},
 		"a second member fails in a rollout":     {[]step{{allYoung}, {allYoung, rolling, terminate(0, 1)}}, "Down QuorumLost 2 pending"},
+
+		"a group that was applied has been deleted": {
+			steps: []step{{applied("batch", 0)}},
+			want:  "Degraded GroupDeleted",
+		},
+		"the only group of workers has been deleted": {
+			steps: []step{{applied("nodes", 2), keepWorkers(0), noDNS, deletePods(2), func(o *evidence) { o.Groups = o.Groups[1:] }}},
+			want:  "Down NoWorkerReady GroupDeleted",
+		},
+		"a group has been scaled below its manifest": {
+			steps: []step{{applied("nodes", 3)}},
+			want:  "Degraded GroupScaledDown",
+		},
+		"a group with a lowered minimum still has its instances": {
+			steps: []step{{applied("nodes", 2), sized(0, 2)}},
+			want:  "Healthy",
+		},
+		"Quorate reaches only a member that is cut off": {
+			steps: []step{{onlyLeaderlessMemberAnswers}},
+			want:  "Unknown ClusterUnreachable",
+		},
+		"the other members do not answer, and neither does the API": {
+			steps: []step{{onlyLeaderlessMemberAnswers, func(o *evidence) { o.IsAPIDown, o.KubernetesError = true, "timeout" }}},
+			want:  "Down QuorumInDoubt",
+		},
 
 		"a static pool that Quorate has closed is not short": {
 			steps: []step{{emptyPool(2), func(o *evidence) { o.Pools[0].Closed = true }}},

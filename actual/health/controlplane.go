@@ -130,7 +130,7 @@ func (cp ControlPlane) NotReadyConditions() []condition.Condition {
 
 		since := "" // stays empty if the launch time is unknown, or in the future because of clock skew
 		if !node.Launched.IsZero() && !cp.At.Before(node.Launched) {
-			since = " after " + printable.Duration(cp.At.Sub(node.Launched))
+			since = " (launched " + printable.Duration(cp.At.Sub(node.Launched)) + " ago)"
 		}
 
 		reason := condition.Of(condition.ControlPlaneRecovers,

@@ -15,6 +15,8 @@ type etcdEvidence struct {
 	LostVolumes int
 	// Down counts the voters that are known to be unhealthy.
 	Down int
+	// Silent counts the voters that do not answer, although they may be running.
+	Silent int
 	// Unjoined counts those of the wanted voters that cannot have joined yet. They are not down, and etcd needs none of their votes.
 	Unjoined int
 	// AbsentZones are the zones of the voters that do not answer, or have no volume. Without quorum the others are unhealthy too,
@@ -36,7 +38,11 @@ func hasLostQuorum(clusters []etcdEvidence) bool {
 	return slices.ContainsFunc(clusters, etcdEvidence.hasLostQuorum)
 }
 
-func (e etcdEvidence) hasLostQuorum() bool { return e.Leaderless || e.hasLostMajority() }
+// hasLostQuorum reports whether no majority can have a leader. It is not enough that the members which answer have none: if member a
+// is cut off together with Quorate, b and c work on without it.
+func (e etcdEvidence) hasLostQuorum() bool {
+	return (e.Leaderless && e.Silent < e.Majority) || e.hasLostMajority()
+}
 
 // hasQuorum is not the opposite of hasLostQuorum: both are false for a cluster that cannot be reached.
 func (e etcdEvidence) hasQuorum() bool { return e.HasLeader || e.Margin() >= 0 }
@@ -92,6 +98,10 @@ func (cp ControlPlane) summarizeEtcd(report etcdstatus.Report) etcdEvidence {
 		isAbsent := report.Unresponsive[member.Name] || cp.lacksVolume(report.Name, member.Name)
 		if isAbsent && member.Zone != "" && !slices.Contains(etcd.AbsentZones, member.Zone) {
 			etcd.AbsentZones = append(etcd.AbsentZones, member.Zone)
+		}
+
+		if report.Unresponsive[member.Name] && !cp.lacksVolume(report.Name, member.Name) {
+			etcd.Silent++
 		}
 
 		switch member.Health {

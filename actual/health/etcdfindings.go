@@ -20,6 +20,10 @@ func (a *assessment) checkEtcd() {
 		case etcd.hasLostQuorum():
 			suspect := a.findSuspect()
 			a.addQuorumLoss(etcd, a.explainQuorumLoss(etcd)+a.noteAge(suspect), suspect.suggestCommand())
+		case etcd.Leaderless && a.IsAPIDown:
+			finding := condition.Of(condition.QuorumInDoubt, "etcd", etcd.Name, "zones", printable.JoinWithAnd(etcd.AbsentZones),
+				"first", a.findSuspect().suggestCommand())
+			a.addFinding(Down, finding.WithSubject(subject(etcd.Name)))
 		case etcd.NoSpace:
 			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
 		case etcd.Unreachable != "" && !a.isSilenceExplained(etcd):

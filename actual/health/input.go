@@ -48,6 +48,8 @@ type evidence struct {
 type Settings struct {
 	// Rolling says how long a new instance of each group may take to become ready. It may be nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
+	// MinSizes has the minimum size that was last applied to each group, also to one that AWS no longer has. It may be nil.
+	MinSizes map[topology.Ref]int
 	// Pools are the groups of Karpenter, as the state store had them when it was last read. HasReadPools is false until then.
 	Pools        []topology.NodePool
 	HasReadPools bool
@@ -72,6 +74,8 @@ type Intent struct {
 	Changing bool
 	// Groups are the Auto Scaling groups from which that change has taken a node, or to which it adds one.
 	Groups []topology.Ref
+	// Irreversible is set if a revert cannot undo that change.
+	Irreversible bool
 	// Deadline is when the change must have made progress. It excuses no node after that. It is zero if it is unknown.
 	Deadline time.Time
 }

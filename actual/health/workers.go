@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/condition"
@@ -42,6 +43,8 @@ func (a *assessment) checkWorkers() {
 	switch {
 	case len(down) > 0:
 		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", down[0].Summary, "remedy", down[0].Remedy))
+	case a.lostWorkers.IsSet():
+		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", a.lostWorkers.Cause(), "remedy", a.lostWorkers.Remedy()))
 	case a.expectsWorker():
 		a.addFinding(Down, condition.Of(condition.NoWorkerReady,
 			"why", "new instances have not become ready",
@@ -70,6 +73,30 @@ func (a *assessment) expectsWorker() bool {
 		stillWanted := a.previous.expectsWorker && a.Desired[g.Ref()] > 0
 		return g.Role.RunsWorkloads() && (g.Min > 0 || stillWanted)
 	})
+}
+
+// checkAppliedSizes adds a finding for each group that was deleted or scaled down outside Git. The other checks go by what AWS wants,
+// so they would find nothing wrong with a cluster that has no group left.
+func (a *assessment) checkAppliedSizes() {
+	for _, ref := range slices.SortedFunc(maps.Keys(a.MinSizes), topology.CompareRefs) {
+		least := a.MinSizes[ref]
+		i := slices.IndexFunc(a.Groups, func(group topology.AutoScalingGroup) bool { return group.Ref() == ref })
+
+		var finding condition.Condition
+		switch {
+		case i < 0:
+			finding = condition.Of(condition.GroupDeleted, "group", ref.Name)
+		case isWorkerGroup(a.Groups[i]) && max(a.Groups[i].Min, len(a.owned[ref])) < least:
+			finding = condition.Of(condition.GroupScaledDown, "group", ref.Name, "count", len(a.owned[ref]), "least", least)
+		default:
+			continue
+		}
+
+		a.addFinding(Degraded, finding.WithSubject(ref))
+		if least > 0 {
+			a.lostWorkers = finding
+		}
+	}
 }
 
 // checkGroupSizes adds a finding for each group with fewer instances than it wants, except for control-plane and bastion groups.

@@ -37,7 +37,7 @@ type Cluster struct {
 	Unplanned bool
 	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.
 	Paused condition.Condition
-	// Growth are the changes that add worker capacity although the manifests may not proceed, in order.
+	// Growth are the changes that add workers or recreate a deleted group although the manifests may not proceed, in order.
 	Growth []diff.Change
 
 	// Digest is the SpecDigest of the manifests, so a pause or a confirmation restarts no limit.

@@ -61,7 +61,7 @@ func TestReplacementNext(t *testing.T) {
 		"blocked pods are waited for":                     {with(outOfService(), func(m *Replacement) { m.Node.RemainingPods = drainingReason("pod a/b of Deployment/b: budget") }), "", "being drained: pod a/b of Deployment/b: budget"},
 		"both are said": {with(outOfService(), func(m *Replacement) {
 			m.Balancers[0].State, m.Node.RemainingPods = health.Draining, drainingReason("pod a/b")
-		}), "", "at api; instance i-a in 1a is being drained: pod a/b"},
+		}), "", "(api); instance i-a in 1a is being drained: pod a/b"},
 		"a silent Kubernetes is waited for":            {with(outOfService(), func(m *Replacement) { m.Node.Error = "Kubernetes does not answer" }), "", "Kubernetes does not answer"},
 		"but not by an unhealthy instance":             {with(outOfService(), func(m *Replacement) { m.Node.Error, m.Unhealthy = "Kubernetes does not answer", true }), TransferLeadership, ""},
 		"nor by an only one that no client is sent to": {with(outOfService(), func(m *Replacement) { m.Node.Error, m.Downtime = "Kubernetes does not answer", true }), TransferLeadership, ""},

@@ -123,3 +123,20 @@ func TestUnusableCertificateIsReported(t *testing.T) {
 		})
 	}
 }
+
+func TestAMissingExternalTargetGroupIsReported(t *testing.T) {
+	const arn = "arn:aws:elasticloadbalancing:us-east-1:123456789012:targetgroup/ingress/0123456789abcdef"
+	template := topology.LaunchTemplate{Name: "nodes", Ownership: topology.Owned}
+	group := topology.AutoScalingGroup{
+		Name:           "nodes",
+		LaunchTemplate: template.Ref(),
+		TargetGroups:   []topology.Ref{topology.Given(arn)},
+		Ownership:      topology.Owned,
+	}
+
+	found := runCheck(t, checkTargetGroups, simulatedClients(t), "targetGroups", group, template)
+
+	if got := formatFindings(found); len(found.Problems) != 1 || !strings.Contains(got, "there is no target group "+arn) {
+		t.Errorf("findings = %q, want one problem that names the target group", got)
+	}
+}

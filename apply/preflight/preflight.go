@@ -74,6 +74,7 @@ var checks = []check{
 	{what: "zones and instance types", run: checkZonesAndOfferings},
 	{what: "images", run: checkImages},
 	{what: "security groups", run: checkSecurityGroups},
+	{what: "target groups", run: checkTargetGroups},
 	{what: "free addresses", run: checkAddresses},
 	{what: "ranges of subnets", run: checkRanges},
 	{what: "elastic IPs", run: checkElasticIPs},

@@ -55,7 +55,7 @@ func (a *assessment) failsOnlyOnNewNodes(group trackedGroup, workload string) bo
 		}
 	}
 
-	// A single replica may fail after any move, such as for its volume.
+	// A single replica may fail to start after any move, such as for its volume. It speaks against the node only if it crashes there.
 	isReplicated := len(ready) > 0 || a.record.Workloads[workload].Ready > 1
 
 	isBlamed := false
@@ -64,7 +64,7 @@ func (a *assessment) failsOnlyOnNewNodes(group trackedGroup, workload string) bo
 		switch {
 		case failsOnOldNode:
 			return false
-		case isOnThem(pod) && isReplicated:
+		case isOnThem(pod) && (isReplicated || pod.IsCrashing()):
 			isBlamed = true
 		case pod.Node == "" && pod.Placement.FitsAny(old) && !pod.Placement.FitsAny(largeEnough):
 			isBlamed = true

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/quorate/quorate/actual/health"
@@ -13,10 +14,15 @@ import (
 
 // newWorkloadFailure has replaced i-a1, and with it one of the three pods of web. That one is now on i-new.
 func newWorkloadFailure(t *testing.T) *rollout {
+	return newWorkloadFailureOf(t, "i-a1", "i-a2", "i-b1")
+}
+
+// newWorkloadFailureOf is like [newWorkloadFailure], with one pod on each of the nodes.
+func newWorkloadFailureOf(t *testing.T, nodes ...string) *rollout {
 	r := newRollout(t)
-	r.deploy("web-1", "i-a1", false)
-	r.deploy("web-2", "i-a2", false)
-	r.deploy("web-3", "i-b1", false)
+	for i, node := range nodes {
+		r.deploy(fmt.Sprint("web-", i+1), node, false)
+	}
 	r.reconcile(1)
 
 	r.startRollout()
@@ -129,6 +135,21 @@ func TestWhatEndsTheHaltForAWorkload(t *testing.T) {
 			group.Marks = group.Marks.WithHalt(groupstatus.Halt{At: r.in.At, Version: "2", LastGoodVersion: "1", KeepsNodes: true})
 			if got := NextForWorkers(group); got.Verb != tc.want {
 				t.Errorf("advice = %q (%s), want %q", got.Verb, got.Reason, tc.want)
+			}
+		})
+	}
+}
+
+func TestASingleReplicaSpeaksAgainstANewNodeOnlyIfItCrashes(t *testing.T) {
+	for state, wantBlamed := range map[string]bool{crashLoop: true, "ContainerCreating": false} {
+		t.Run(state, func(t *testing.T) {
+			r := newWorkloadFailureOf(t, "i-a1")
+			r.setPodState(state, "web-1")
+
+			r.reconcile(15)
+
+			if got := r.validations[groupA].Workload == webWorkload; got != wantBlamed {
+				t.Errorf("blamed = %t, want %t", got, wantBlamed)
 			}
 		})
 	}

@@ -50,7 +50,7 @@ func relabelGroup(in Input, state *State, change diff.Change) action.Decision {
 	others, launching := splitLaunchSettings(change)
 	decision := updateSettings(others).Then(writeTemplate(in, group)).Then(updateSettings(launching))
 	if len(change.Relabeled) > 0 {
-		decision = decision.ThenWait(awaitReadBack())
+		decision = decision.ThenWait(awaitReadBack(group.Ref()))
 	}
 	return decision
 }

@@ -70,9 +70,9 @@ func switchTemplate(in Input, group topology.AutoScalingGroup) action.Decision {
 	decision := beginRoll(in, group)
 	hasMembers := group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, change.Ref)
 	if hasMembers || in.Plan.ReplacesMembersOf(change.Ref) {
-		return decision.Then(writeTemplate(in, group)).ThenWait(awaitReadBack())
+		return decision.Then(writeTemplate(in, group)).ThenWait(awaitReadBack(group.Ref()))
 	}
-	return decision.Then(updateGroup(in, group)).ThenWait(awaitReadBack())
+	return decision.Then(updateGroup(in, group)).ThenWait(awaitReadBack(group.Ref()))
 }
 
 // prepareGroup returns what must be done before a node of the group is replaced. It waits until a new launch template has read
@@ -85,7 +85,7 @@ func prepareGroup(in Input, group topology.AutoScalingGroup) action.Decision {
 
 	switch {
 	case in.Plan.TemplateChange(change.Ref).Effect != diff.None:
-		return decision.ThenWait(awaitReadBack())
+		return decision.ThenWait(awaitReadBack(group.Ref()))
 	case change.ChangesTemplateVersion(), !hasOutdated(change):
 		return decision
 	case from.Held && !in.Rolling[change.Ref].Held:

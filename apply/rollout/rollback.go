@@ -196,7 +196,7 @@ func waitWhileHalted(group input.Group, where, state string) action.Advice {
 	details := condition.Long{Whole: "; " + state + "; no other instance is replaced"}
 	reason := condition.Of(condition.RollHalted, "story", describeHalt(group, where), "state", details, "confirm", group.RetryID)
 	if group.Marks.Halt.Irreversible {
-		reason = reason.Prefix("no rollback, fix forward: ") // first, because a commit status is truncated
+		reason = reason.WithoutRevert().Prefix("no rollback, fix forward: ") // first, because a commit status is truncated
 	}
 	return action.Advice{Verb: action.VerbWait, Reason: reason.WithSince(group.Marks.Halt.At)}
 }

@@ -199,11 +199,11 @@ func awaitEarlierWrites(in input.Cluster, change diff.Change) condition.Conditio
 	// TemplateChange has only the change that the group's own step writes.
 	isWrittenEarlier := in.Plan.Change(group.LaunchTemplate).Effect != in.Plan.TemplateChange(group.Ref()).Effect
 	if takesNodeOut && isWrittenEarlier {
-		return awaitReadBack()
+		return awaitReadBack(group.Ref())
 	}
 	return condition.Condition{}
 }
 
-func awaitReadBack() condition.Condition {
-	return condition.Of(condition.LeftToNext, "why", "the group has been given its new launch template")
+func awaitReadBack(group topology.Ref) condition.Condition {
+	return condition.Of(condition.LeftToNext, "why", group.String()+" has been given its new launch template")
 }

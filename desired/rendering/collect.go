@@ -117,7 +117,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 		name := topology.StoreSecret{Path: path}.Keyset()
 		if name != "" && known[path] == "" {
 			result.MissingSecrets = append(result.MissingSecrets, path)
-			pending = append(pending, "the keyset "+name+" is not made yet")
+			pending = append(pending, "it needs the keyset "+name+", which Quorate creates first")
 		}
 	}
 

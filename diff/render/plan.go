@@ -70,13 +70,13 @@ type Plan struct {
 // allWarnings returns a warning for each security group rule that was added outside Quorate and exposes a service such as SSH,
 // followed by p.Warnings.
 func (p Plan) allWarnings() []string {
-	const exposure = "the unmanaged %s exposes %s. Revoke it, set quorate.dev/remove-unmanaged: exposed, " +
+	const exposure = "the unmanaged %s exposes %s. Revoke it, set quorate.dev/remove-unmanaged: %s, " +
 		"or accept it with SecurityGroupRule/%s=Ignore in quorate.dev/lifecycle-overrides"
 
 	var warnings []string
 	for _, unmanaged := range p.Unmanaged {
 		if unmanaged.Exposes != "" {
-			warnings = append(warnings, fmt.Sprintf(exposure, unmanaged.Ref, unmanaged.Exposes, unmanaged.Ref.Name))
+			warnings = append(warnings, fmt.Sprintf(exposure, unmanaged.Ref, unmanaged.Exposes, unmanaged.RemovalEntry(), unmanaged.Ref.Name))
 		}
 	}
 	return append(warnings, p.Warnings...)

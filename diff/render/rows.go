@@ -316,7 +316,8 @@ func (p Plan) listBlockers() []string {
 
 	for _, stage := range p.Rollout.Stages {
 		if stage.Now != "" && stage.Now != GateOpen {
-			lines = append(lines, "the control plane is not ready: "+stage.Now)
+			_, why, _ := strings.Cut(stage.Now, ": ") // after the gate's answer
+			lines = append(lines, "no control-plane node can be replaced now: "+why)
 		}
 	}
 	return lines

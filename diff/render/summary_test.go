@@ -56,7 +56,7 @@ func TestTheSummarySaysWhatBecomesOfNodes(t *testing.T) {
 		},
 		"a node that keeps a lost setting is counted": {
 			change:   diff.Change{Effect: diff.InPlace},
-			lost:     []diff.LostSetting{{InstanceGroup: "web", Setting: "m5.large", Instances: []string{"i-1"}}},
+			lost:     []diff.LostSetting{{InstanceGroup: "web", Setting: "on m5.large", Instances: []string{"i-1"}}},
 			want:     "1 node still runs on m5.large",
 			unwanted: "evicted",
 		},

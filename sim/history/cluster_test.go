@@ -27,10 +27,13 @@ type cluster struct {
 	ledger    planLedger
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
-	groups    []*group
-	instances []*instance
-	byID      map[string]*instance
-	launches  map[string]int // by group
+	groups []*group
+	// deletedGroups were deleted in the console, and have not returned. isRuleDeleted is the same for a security group rule.
+	deletedGroups []*group
+	isRuleDeleted bool
+	instances     []*instance
+	byID          map[string]*instance
+	launches      map[string]int // by group
 	// bootTime is the time from a launch until nodeup reads the boot files.
 	bootTime time.Duration
 
@@ -58,8 +61,8 @@ type faults struct {
 	noCapacity string // the target whose groups cannot launch
 	fullZone   string // the zone in which no worker can launch
 	cutOff     string // the ID of the instance whose etcd members Quorate cannot reach
-	// sshOpenedAt is when SSH was opened to the internet.
-	sshOpenedAt time.Time
+	// openPort is the port of the control plane that is open to the internet, or zero.
+	openPort int32
 
 	// rival, unless it is nil, is what another tool writes to a launch template rivalDelay after each write of Quorate.
 	rival      *ec2types.RequestLaunchTemplateData
@@ -286,7 +289,7 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 	name := groupName(seen.Name)
 	g := c.group(name)
 	if g == nil {
-		g = newGroup(name)
+		g = c.recallGroup(name)
 		g.Group = seen
 		c.groups = append(c.groups, g)
 	}

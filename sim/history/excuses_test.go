@@ -94,7 +94,7 @@ func (c *cluster) excuseLastingFaults() {
 	if c.outages != (outages{}) || c.faults != (faults{}) || time.Since(c.lostAt(records...)) < driftInterval {
 		c.excuse(faulted, noGroup)
 	}
-	if c.findCrowdedBalancer() != nil {
+	if c.findCrowdedBalancer() != nil || c.findMissingGroup() != nil || c.lacksRule() {
 		c.excuse(faulted, noGroup)
 	}
 	if c.kube.maxUnavailable == 0 {

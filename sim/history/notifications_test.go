@@ -22,7 +22,7 @@ type cause struct {
 	isNamedBy  func(notify.Notice) bool
 }
 
-var causes = []cause{gitDown, sshOpen, apiDown, controlPlaneNodeDown, workerDown, applicationBroken, agentCrashes}
+var causes = []cause{gitDown, portOpen, apiDown, controlPlaneNodeDown, workerDown, applicationBroken, agentCrashes}
 
 var (
 	gitDown = cause{
@@ -30,9 +30,9 @@ var (
 		holds:     func(c *cluster) bool { return !c.outages.gitDownAt.IsZero() },
 		isNamedBy: hasCode(condition.CodeRepositoryUnreachable),
 	}
-	sshOpen = cause{
-		name:       "SSH is open to the internet",
-		holds:      func(c *cluster) bool { return !c.faults.sshOpenedAt.IsZero() },
+	portOpen = cause{
+		name:       "a port is open to the internet",
+		holds:      func(c *cluster) bool { return c.faults.openPort != 0 },
 		needsAlarm: func(c *cluster) bool { return !c.operator.head().Typo },
 		isNamedBy:  hasCode(condition.CodeUnmanagedRuleExposes),
 	}

@@ -15,6 +15,11 @@ import (
 
 func (c *cluster) showsHealthy() bool { return c.status.Health.State == health.Healthy }
 
+// showsSynced leaves out the time in which Quorate cannot know what Git has.
+func (c *cluster) showsSynced() bool {
+	return c.status.Sync == status.Synced && c.outages.gitDownAt.IsZero()
+}
+
 // showsHead reports whether the status is for the cluster's present manifests. A commit that leaves them alone starts no reconcile.
 func (c *cluster) showsHead() bool {
 	o := c.operator
@@ -100,7 +105,7 @@ func waitsInSilence(c *cluster) string {
 }
 
 func hidesDifference(c *cluster) string {
-	if c.status.Sync != status.Synced || !c.outages.gitDownAt.IsZero() {
+	if !c.showsSynced() {
 		return ""
 	}
 

@@ -47,6 +47,10 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 		next.settings.EtcdVersion = topology.EtcdVersion(result.Planned.State.Topology)
 	}
 
+	if sizes := nextMinSizes(result); sizes != nil { // they are nil while the state store cannot be read
+		next.settings.MinSizes = sizes
+	}
+
 	// If planning failed, the intent of the last plan still counts.
 	intent := &next.settings.Intent
 	if result.Err == nil {
@@ -55,6 +59,7 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 		next.launching = listLaunchingGroups(result)
 		intent.Changing = summary.RolloutActive || appliesChange(result)
 		intent.Groups = slices.Concat(next.launching, f.launching)
+		intent.Irreversible = result.Planned.IsIrreversible()
 		intent.Deadline = in.Backstops.Progress.Deadline(in.Cluster)
 	}
 	if errors.Is(result.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster

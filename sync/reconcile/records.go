@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/topology"
 )
 
 // saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
@@ -82,6 +83,11 @@ func (run reconcileRun) recordDriftStart(ctx context.Context, result Result) err
 	case planned.Drift == nil:
 		return nil
 	case result.AppliesManifests():
+		// The plan of a later reconcile no longer shows what this one has done.
+		beginsChange := !planned.Drift.PreviouslyApplied && !planned.Plan.Empty()
+		if beginsChange && !planned.Drift.Irreversible {
+			planned.Drift.Irreversible = planned.Render().Irreversible()
+		}
 		return run.tracker.RecordStart(ctx, *planned.Drift, planned.At)
 	}
 	return run.tracker.RecordPending(ctx, listPartsAhead(result))
@@ -159,6 +165,8 @@ func nextSettings(manifests desired.Cluster, result Result) desired.Settings {
 		next.Confirmations.Override = confirm.Override{}
 	}
 
+	next.MinSizes = nextMinSizes(result)
+
 	next.WaitingRestore = ""
 	if planned.Restore.Requested {
 		next.WaitingRestore = manifests.Policy.Restore.Text
@@ -169,4 +177,43 @@ func nextSettings(manifests desired.Cluster, result Result) desired.Settings {
 		next.UpgradeSteps = planned.UpgradeSteps
 	}
 	return next
+}
+
+// nextMinSizes returns [desired.Settings.MinSizes] after a reconcile. A group or a higher size counts once AWS has it, so that a new
+// group which waits for its turn is not missing. A lower size counts as soon as its plan is applied.
+func nextMinSizes(result Result) map[topology.Ref]int {
+	planned := result.Planned
+	if !planned.Compared {
+		return planned.Accepted.MinSizes
+	}
+
+	wanted := map[topology.Ref]int{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](planned.Comparison.Want) {
+		if group.Role != topology.Bastion && group.Max > 0 && planned.Cluster.Policy.Lifecycles.Manages(group.Ref()) {
+			wanted[group.Ref()] = group.Min
+		}
+	}
+
+	sizes := map[topology.Ref]int{}
+	for ref, size := range planned.Accepted.MinSizes {
+		least, isWanted := wanted[ref]
+		isDeletedNow := result.Mode.AppliesPlan() && planned.Plan.Change(ref).Effect == diff.Delete
+		switch {
+		case result.AppliesManifests() && isWanted:
+			sizes[ref] = min(size, least)
+		case !result.AppliesManifests() && !isDeletedNow:
+			sizes[ref] = size
+		}
+	}
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](planned.State.Topology) {
+		least, isWanted := wanted[group.Ref()]
+		switch {
+		case isWanted && len(planned.State.Facts.ScheduledActions[group.Ref()]) > 0:
+			sizes[group.Ref()] = 0 // they may decide the size
+		case isWanted && group.Min == least:
+			sizes[group.Ref()] = least
+		}
+	}
+	return sizes
 }

@@ -77,6 +77,7 @@ func (r *Result) addObservation(observed planning.Planned) {
 		planned.Cluster = observed.Cluster
 		planned.State = observed.State
 		planned.At = observed.At
+		planned.Accepted.MinSizes = observed.Accepted.MinSizes
 	}
 }
 

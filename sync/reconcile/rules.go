@@ -81,7 +81,7 @@ func skipsWaits(planned planning.Planned) bool {
 	return planned.OverrideRequest().Confirmed || planned.Restore.RunsWith(planned.SpecDigest) || planned.OnlyReverts()
 }
 
-// findGrowth returns the changes that add worker capacity ahead of a plan that waits for the rules, that is refused for another
+// findGrowth returns the changes that add or restore capacity ahead of a plan that waits for the rules, that is refused for another
 // group, or that would overwrite drift or strand a workload. verdict is that of the rules, or of a missing confirmation.
 func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verdict) []diff.Change {
 	waits := verdict != nil && verdict.Answer == rules.Wait
@@ -95,6 +95,9 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 	}
 
 	growth := planned.Plan.Growth(planned.Cluster.Topology, planned.State.Topology)
+	if planned.Drift != nil {
+		growth = slices.Concat(planned.Drift.Recreations, growth)
+	}
 	if len(growth) == 0 {
 		return nil
 	}

@@ -33,10 +33,11 @@ func (r Result) StatusInput() status.Input {
 		Override:         r.Override,
 		Outlook:          r.outlook,
 		Report:           r.Report,
+		Irreversible:     planned.IsIrreversible(),
 		Restore:          condition.First(planned.Restore.Running(), planned.Restore.Waiting()),
 		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),
 		RestoreRequested: planned.Restore.Requested,
-		Warnings:         planned.Images.DescribeDeregistered(),
+		Warnings:         listWarnings(planned),
 		Notices:          append(listNotices(planned), listRegressions(r.Report, r.Health)...),
 		Images:           countImages(planned.Images),
 		Stopped:          planned.Stopped(),
@@ -83,12 +84,22 @@ func describeFailure(err error) condition.Condition {
 	return apply.ReasonOf(err)
 }
 
-// listNotices returns the conditions of a plan that block nothing, such as resources added outside Quorate, a stopped cluster, held
-// groups, unused IDs in quorate.dev/confirm and newer images.
+// listWarnings returns what keeps a cluster from being synced, although its manifests can be applied: a deregistered image, and a
+// group or an open port that was added outside Git.
+func listWarnings(planned planning.Planned) []condition.Condition {
+	warnings := planned.Images.DescribeDeregistered()
+	if report := drift.ReportUnmanaged(planned.Plan, planned.At); len(report.Findings) > 0 && !planned.Restore.IsActive() {
+		warnings = append(warnings, report.Condition(planned.Cluster.Name))
+	}
+	return warnings
+}
+
+// listNotices returns the conditions of a plan that block nothing, such as a stopped cluster, outdated nodes that stay, unused IDs in
+// quorate.dev/confirm and newer images.
 func listNotices(planned planning.Planned) []condition.Condition {
 	var notices []condition.Condition
-	if report := drift.ReportUnmanaged(planned.Plan, planned.At); len(report.Findings) > 0 && !planned.Restore.IsActive() {
-		notices = append(notices, report.Condition(planned.Cluster.Name))
+	for _, lost := range planned.Plan.LostSettings {
+		notices = append(notices, condition.Of(condition.NodesKeepSetting, "nodes", lost, "remedy", lost.Remedy()).WithSubject(lost.Group))
 	}
 	if planned.Stopped() {
 		notices = append(notices, condition.Of(condition.ClusterStopped))

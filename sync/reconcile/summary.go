@@ -67,6 +67,9 @@ func listCaveats(planned planning.Planned, report apply.Report) []string {
 	if n := planned.Plan.CountHeld(); n > 0 {
 		caveats = append(caveats, printable.Count(n, "outdated node")+" held (drainAndTerminate: false)")
 	}
+	for _, lost := range planned.Plan.LostSettings {
+		caveats = append(caveats, lost.String())
+	}
 	if n := len(planned.Plan.LeftToKarpenter); n > 0 {
 		caveats = append(caveats, printable.Count(n, "outdated node")+" left to Karpenter")
 	}

@@ -29,6 +29,11 @@ func Build(in Input) Status {
 	}
 	s.Converged = s.Applied && !in.Drift.Reported.IsSet()
 
+	if in.Irreversible {
+		s.Conditions = condition.WithoutReverts(s.Conditions)
+		s.Notices = condition.WithoutReverts(s.Notices)
+	}
+
 	// The progress deadline reads the sync state, and may replace it.
 	s.Sync = in.classifySync(s)
 	s = in.withProgressDeadline(s)

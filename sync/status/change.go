@@ -80,7 +80,7 @@ func (in Input) onlyRemovesInstances() bool {
 // control-plane node.
 func (in Input) listQuorums() (all []health.Quorum) {
 	isStoppedByRestore := in.RestoreRuns && in.Health.State == health.Down
-	hasLostQuorum := in.Health.WorstFinding().Is(condition.QuorumLost) && !in.Health.Expected
+	hasLostQuorum := in.Health.WorstFinding().Is(condition.QuorumLost, condition.QuorumInDoubt) && !in.Health.Expected
 	if isStoppedByRestore || hasLostQuorum { // no member counts as healthy
 		voters := len(topology.ControlPlaneGroups(in.State.Topology))
 		return []health.Quorum{{Name: "main", Voters: voters, Majority: voters/2 + 1}}
@@ -89,7 +89,7 @@ func (in Input) listQuorums() (all []health.Quorum) {
 	seen := cmp.Or(in.Report.ControlPlane, &health.ControlPlane{})
 	for _, verdict := range quorum.CheckAll(*seen) {
 		// A probe that timed out says nothing of the members.
-		if !verdict.Reason.Is(condition.EtcdHealthUnknown) || seen.EtcdReport(verdict.Cluster).Leaderless {
+		if !verdict.Reason.Is(condition.EtcdHealthUnknown) || seen.HasLostQuorum() {
 			all = append(all, health.Quorum{
 				Name:     verdict.Cluster,
 				Voters:   verdict.Margin.Voters,

@@ -29,7 +29,7 @@ func (in Input) withProgressDeadline(s Status) Status {
 	if wait.IsSet() {
 		cause = wait.Cause()
 	}
-	remedy := cmp.Or(wait.Remedy(), "remove the cause of that wait, or revert the change")
+	remedy := cmp.Or(wait.Remedy(), "remove the cause of that wait; quorate check lists what fails")
 
 	exceeded := condition.Of(condition.ProgressDeadlineExceeded,
 		"time", in.Report.StalledFor.Truncate(time.Minute),

@@ -43,6 +43,8 @@ type Input struct {
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
 	Report   apply.Report
+	// Irreversible is set while a change is in progress that a revert cannot undo.
+	Irreversible bool
 	// ExternalWait is what the cluster still waits for although the plan is empty, such as Karpenter replacing its nodes.
 	ExternalWait condition.Condition
 

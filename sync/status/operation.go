@@ -23,6 +23,9 @@ func (in Input) describeOperation() Operation {
 	if operation.Halted {
 		operation.Halt = in.Report.Halts[0].Reason
 	}
+	if in.Irreversible {
+		operation.Halt = operation.Halt.WithoutRevert()
+	}
 	return operation
 }
 

@@ -36,7 +36,9 @@ var (
 		condition.AWSUnreachable, condition.CredentialsFailed, condition.CredentialsMissing, condition.CredentialsRefused,
 	}
 	// driftSummaries sum up what [Status.Drifted] lists one by one.
-	driftSummaries = []condition.MessageID{condition.DriftBlocked, condition.DriftForbidden, condition.DriftReturns}
+	driftSummaries = []condition.MessageID{
+		condition.DriftBlocked, condition.DriftForbidden, condition.DriftReturns, condition.UnmanagedGroup, condition.UnmanagedRuleExposes,
+	}
 	// reasonsNotToRun are the reasons for a reconcile that did not run.
 	reasonsNotToRun = []condition.MessageID{condition.LeaseHeld, condition.CommitOvertaken, condition.FirstReconcile}
 )

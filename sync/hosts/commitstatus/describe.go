@@ -45,6 +45,11 @@ func Describe(why condition.Condition, omit ...string) string {
 			cause = strings.ReplaceAll(cause, optional, "")
 		}
 	}
+
+	// The cause of a chain of errors is at its end.
+	for why.Is(condition.RequestFailed) && !fits(joinRemedy(cause, remedy)) && strings.Contains(cause, ": ") {
+		_, cause, _ = strings.Cut(cause, ": ")
+	}
 	if fits(joinRemedy(cause, remedy)) || remedy == "" {
 		return printable.Shorten(joinRemedy(cause, remedy), available) + code
 	}

@@ -107,6 +107,7 @@ func TestALongDescriptionKeepsItsRemedy(t *testing.T) {
 		"…; approve the pull request [ApprovalsMissing]": condition.Of(condition.ApprovalsMissing, "subject", long, "needed", "2 approvals", "has", 1),
 		"…; run quorate validate [ManifestInvalid]":      condition.Of(condition.ManifestInvalid, "why", long),
 		"a.yaml:1:1: no plugin [ManifestInvalid]":        condition.Of(condition.ManifestInvalid, "why", condition.Long{Whole: long, Short: "a.yaml:1:1: no plugin"}),
+		"access denied [RequestFailed]":                  condition.Of(condition.RequestFailed, "why", "read the trail: "+long+": access denied"),
 		"…; run quorate check [HealthRegressed]":         condition.Of(condition.HealthRegressed, "why", long, "id", "kube-system/DaemonSet/ebs-csi-node"),
 	} {
 		if got := Describe(why); !strings.HasSuffix(got, want) || strings.HasPrefix(got, why.Remedy()) || utf8.RuneCountInString(got) > MaxDescription {

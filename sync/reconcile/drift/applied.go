@@ -24,6 +24,8 @@ type Applied struct {
 	// Key is the [Key] of those manifests. Done is set once they are fully applied.
 	Key  string `json:"key,omitempty"`
 	Done bool   `json:"done,omitempty"`
+	// Irreversible is set from when a plan begins that a revert cannot undo, until the manifests are fully applied.
+	Irreversible bool `json:"irreversible,omitempty"`
 	// Pending are the resource fields that commits and user confirmations have asked to change, and that AWS may not have yet.
 	Pending Parts `json:"pending,omitempty"`
 	// Pruning encodes the annotations that decide which unwanted resources are deleted.

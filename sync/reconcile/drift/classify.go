@@ -50,6 +50,8 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 			report.isRolling = isRolling(plan, in.Marks)
 			report.Unfinished = history.Applied.Key != "" && !history.Applied.Done
 			report.Revert = history.Applied.Finished.findRevert(in.Cluster)
+			report.Irreversible = history.Applied.Irreversible
+			report.Recreations = c.listRecreations(report.Findings)
 			report.addUnmanaged(plan.Unmanaged, history, in.Now)
 			return plan, report
 		}

@@ -99,11 +99,16 @@ func adviseKeeping(findings []Finding, cluster string) string {
 			edits = append(edits, finding.keepingEdit)
 		}
 	}
+
+	advice := "to keep it, "
+	if len(findings) > 1 {
+		advice = "to keep them, "
+	}
 	if len(edits) == 0 {
-		return "Quorate knows no manifest line that would keep it"
+		return advice + "make the same change in the manifests, if kops has a setting for that"
 	}
 
-	advice := "to keep it, " + printable.JoinFirst(edits, maxListed, ", ")
+	advice += printable.JoinFirst(edits, maxListed, ", ")
 	if len(unknown) > 0 {
 		advice += " (Quorate knows no such line for " + printable.JoinFirst(unknown, maxListed, ", ") + ")"
 	}

@@ -30,6 +30,8 @@ type Finding struct {
 	// security group rule, Exposes lists the services that it opens.
 	Unmanaged bool
 	Exposes   string
+	// removalEntry is [diff.Unmanaged.RemovalEntry].
+	removalEntry string
 	// Event is the call that caused the drift, or nil if that is not known.
 	Event *Event
 
@@ -81,12 +83,16 @@ type Report struct {
 	// Unfinished is set if the manifests that were last allowed to proceed are not fully applied. Revert says what these undo of them.
 	Unfinished bool
 	Revert     Revert
+	// Irreversible is [Applied.Irreversible].
+	Irreversible bool
 
 	Findings []Finding
 	// News is set only by the [Service] role, and only in the check that has saved it.
 	News []News
 	// Blocked are the corrections that are not made.
 	Blocked []diff.Change
+	// Recreations create the groups that were deleted outside Git as they were, and may go ahead of a plan that waits.
+	Recreations []diff.Change
 	// Correct is the request that a user confirms to have all blocked drift corrected. Overwrite is the request to correct only
 	// the drift that conflicts with the manifests. Each is zero if there is nothing to confirm, or no stored record to derive an
 	// ID from.
@@ -154,6 +160,8 @@ func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now t
 			Mode:      desired.ReportDrift,
 			Unmanaged: true,
 			Exposes:   resource.Exposes,
+
+			removalEntry: resource.RemovalEntry(),
 		}
 		finding.Occurrence = history.findOccurrence(finding, now)
 

@@ -88,14 +88,18 @@ func (r Report) describeExposures(cluster string, findings []Finding) condition.
 		}
 	}
 
-	var overrides []string
+	var entries, overrides []string
 	for _, finding := range r.listCauses(Finding.isExposure) {
+		if !slices.Contains(entries, finding.removalEntry) {
+			entries = append(entries, finding.removalEntry)
+		}
 		overrides = append(overrides, "SecurityGroupRule/"+finding.Ref.Name+"=Ignore")
 	}
 
 	return condition.Of(condition.UnmanagedRuleExposes,
 		"services", strings.Join(services, ", "),
 		"rules", strings.Join(rules, ", ")+describeAdders(findings),
+		"entries", printable.JoinFirst(entries, maxListed, ", "),
 		"overrides", printable.JoinFirst(overrides, maxListed, ", "),
 	)
 }

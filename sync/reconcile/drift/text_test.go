@@ -42,7 +42,7 @@ func TestDescribeUncorrected(t *testing.T) {
 func TestADriftMessageHasBothValuesAndTheLineThatKeepsIt(t *testing.T) {
 	const (
 		undo   = "; to undo it, set quorate.dev/confirm: drift-1"
-		noLine = "; Quorate knows no manifest line that would keep it" + undo
+		noLine = "; to keep it, make the same change in the manifests, if kops has a setting for that" + undo
 		hidden = " was changed (values not shown; see quorate plan)" + noLine
 	)
 	var (
@@ -81,7 +81,7 @@ func TestADriftMessageHasBothValuesAndTheLineThatKeepsIt(t *testing.T) {
 			name:    "one field has a line and another has none",
 			changes: []diff.Change{drifted(group, field("min", "1", "2"), field("warmPool", "", "1"))},
 			want: "autoscaling-group/batch min went from 1 to 2, autoscaling-group/batch warmPool went from unset to 1; " +
-				"to keep it, set spec.minSize: 2 in InstanceGroup batch (Quorate knows no such line for autoscaling-group/batch warmPool); " +
+				"to keep them, set spec.minSize: 2 in InstanceGroup batch (Quorate knows no such line for autoscaling-group/batch warmPool); " +
 				"to undo all 2 changes, set quorate.dev/confirm: drift-1",
 		},
 		{

@@ -100,7 +100,7 @@ func (t *Tracker) logNewFindings(findings []Finding) {
 // RecordStart saves the manifests of the last Evaluate call, and the fields that are about to change, so that those are not taken
 // for drift later. It must be called before the plan is applied.
 func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time) error {
-	return t.saveApplied(ctx, Applied{Done: report.PreviouslyApplied, Pending: report.pending}, now)
+	return t.saveApplied(ctx, Applied{Done: report.PreviouslyApplied, Irreversible: report.Irreversible, Pending: report.pending}, now)
 }
 
 // RecordPending saves parts that are about to change while the rest of the plan waits. Otherwise they would count as drift once
@@ -116,8 +116,8 @@ func (t *Tracker) RecordDone(ctx context.Context, now time.Time) error {
 	return t.saveApplied(ctx, Applied{Done: true}, now)
 }
 
-// saveApplied records the evaluated cluster as applied, with Done and Pending from progress. If a service wrote the record, other
-// roles update only Pending and [History.Command].
+// saveApplied records the evaluated cluster as applied, with Done, Irreversible and Pending from progress. If a service wrote the
+// record, other roles update only Pending and [History.Command].
 func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Time) (err error) {
 	next := t.saved
 	if next.Serial == 0 {
@@ -132,6 +132,7 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 	if t.Role == Service || !writtenByService {
 		applied.Key = Key(t.cluster)
 		applied.Done = progress.Done
+		applied.Irreversible = progress.Irreversible
 		applied.Finished = applied.Finished.withProgress(t.cluster, progress.Done)
 		applied.Pruning = pruningOf(t.cluster)
 		applied.Held = listHeldGroups(t.cluster)

@@ -56,7 +56,7 @@ func findCause(plan diff.Plan, change diff.Change, edited map[string]bool, terra
 	case changesKops && isGenerated:
 		return "quorate.dev/kops-version: it names another kops than the one that wrote the state store"
 	case dependsOnEdit(plan, change, edited):
-		return "probably an edit in Git: the manifests there differ from those in the state store"
+		return "an edit in Git or a change by hand: the manifests in Git differ from those in the state store"
 	case isGenerated, change.Ref.Kind == topology.KindStoreSecret:
 		return "a pending " + update + ": the files that kops generates in the state store do not match its manifests"
 	case change.Effect == diff.Create:

@@ -87,9 +87,9 @@ func TestFirstPlanNamesTheCauseOfEachChange(t *testing.T) {
 		"an outdated instance":         {change(group, diff.Roll, diff.InstancesField), "", "a pending kops rolling-update cluster: "},
 		"an outdated generated file":   {change(topology.StoreFile{Path: "cluster-completed.spec"}, diff.InPlace, "spec.sshAccess"), "", "a pending kops update cluster: "},
 		"an edited manifest":           {change(topology.StoreFile{Path: "config"}, diff.InPlace, "spec.sshAccess"), "config", "an edit in Git: "},
-		"a group that was edited":      {change(group, diff.InPlace, "max"), "instancegroup/nodes", "probably an edit in Git: "},
+		"a group that was edited":      {change(group, diff.InPlace, "max"), "instancegroup/nodes", "an edit in Git or a change by hand: "},
 		"a group that was not":         {change(group, diff.InPlace, "max"), "instancegroup/batch", "changed by hand"},
-		"a group of an edited Cluster": {change(group, diff.InPlace, "max"), "config", "probably an edit in Git: "},
+		"a group of an edited Cluster": {change(group, diff.InPlace, "max"), "config", "an edit in Git or a change by hand: "},
 	} {
 		edited := map[string]bool{}
 		if c.edited != "" {

@@ -139,6 +139,9 @@ func (p Planned) IsDeleted() bool {
 // Halted reports whether a rollout has halted, and neither the manifests nor a confirmation resume it.
 func (p Planned) Halted() bool { return p.Input(p.Cluster).Halt().IsSet() }
 
+// IsIrreversible reports whether a change is in progress that a revert cannot undo, such as an upgrade of Kubernetes.
+func (p Planned) IsIrreversible() bool { return p.Drift != nil && p.Drift.Irreversible }
+
 // OnlyAddsCapacity reports whether the manifests ask for nothing but larger worker groups. During a restore that is unknown,
 // because the plan leaves out rollouts.
 func (p Planned) OnlyAddsCapacity() bool { return !p.Restore.IsActive() && p.Plan.OnlyAddsCapacity() }

@@ -133,7 +133,7 @@ func (r Restorer) observeSituation(
 }
 
 // observeQuorum returns the quorum state of etcd main. It reports a loss only with proof: no majority of the members has a volume
-// and a running instance, or a member responds and has no leader.
+// and a running instance, or so many have no leader that the others are no majority.
 func (r Restorer) observeQuorum(ctx context.Context, cluster desired.Cluster, observed actual.State) restore.Quorum {
 	running, members := restore.CountRunningMembers(observed)
 
@@ -145,7 +145,7 @@ func (r Restorer) observeQuorum(ctx context.Context, cluster desired.Cluster, ob
 			if seen.ClusterID("main") != "" {
 				return restore.QuorumKept
 			}
-			if seen.EtcdReport("main").Leaderless {
+			if outage := seen.FindOutage(); outage.Etcd == "main" && outage.Proven {
 				return restore.QuorumLost
 			}
 		}

@@ -176,11 +176,11 @@ func TestChecksDetectEachProblem(t *testing.T) {
 				f.Plan.LostSettings = []diff.LostSetting{{
 					Group:         groupRef("nodes"),
 					InstanceGroup: "nodes",
-					Setting:       "m5.large",
+					Setting:       "on m5.large",
 					Instances:     []string{"i-1"},
 				}}
 			},
-			want: "warning templates nodes: 1 node still runs on m5.large, which group nodes no longer launches: i-1",
+			want: "warning templates nodes: 1 node still runs on m5.large, which group nodes no longer uses: i-1",
 		},
 		"a change is forbidden": {func(f *Facts) {
 			f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}

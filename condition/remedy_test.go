@@ -1,0 +1,43 @@
+package condition
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestEachRemedyThatTerminatesCanBeJudged(t *testing.T) {
+	exempt := map[MessageID]string{
+		ControlPlaneScaled:    "it names only instances without an etcd volume",
+		EtcdLeaderUnreachable: "it is raised only while the gate is open",
+		RestoreOverdue:        "a restore has given up quorum",
+		StopCannotDrain:       "it is about workers",
+		WorkerNotReady:        "it is about a worker",
+		ForeignInstances:      "the instance is in none of the cluster's groups",
+	}
+
+	for id, message := range messages {
+		if strings.Contains(message.remedy, "terminate") && message.safeRemedy == "" && exempt[id] == "" {
+			t.Errorf("%s suggests a termination: give it a safeRemedy, and call quorum.JudgeAdvice", id)
+		}
+	}
+}
+
+func TestEachRemedyThatRevertsHasOneThatDoesNot(t *testing.T) {
+	exempt := map[MessageID]string{
+		APIRecordWouldGoStale: "the plan is refused, so nothing has been applied",
+		EtcdManagerTooOld:     "the plan is refused, so nothing has been applied",
+		ReplacedWhileInUse:    "the plan is refused, so nothing has been applied",
+		RestoreConflict:       "the plan is refused, so nothing has been applied",
+		EtcdGrowthGated:       "no member has been added yet",
+		UpgradeGated:          "the upgrade has not begun",
+		UpgradeAwaitsQuorum:   "the upgrade has not begun",
+		PermitMissing:         "the call was not sent",
+		WorkerNotReady:        "it is about an image or instance types, which can always be reverted",
+	}
+
+	for id := range messages {
+		if remedy := Of(id).WithoutRevert().Remedy(); strings.Contains(remedy, "revert") && exempt[id] == "" {
+			t.Errorf("%s suggests a revert: give it a forwardRemedy", id)
+		}
+	}
+}
