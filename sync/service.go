@@ -265,7 +265,7 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 	if s.elector.OnlyMonitors() {
 		_, why := s.elector.Lease()
 		s.log.Warn("this service only monitors the clusters, and posts no statuses", "reason", why)
-		s.showStandby("it is unknown which service leads")
+		s.showStandby(leader.UnknownLeader)
 		repo.runController(ctx)
 
 		// The state store works again. The leader cannot report that, because what this service has notified was never saved.

@@ -22,6 +22,9 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
+// UnknownLeader is why a service that cannot read the lease is not ready.
+const UnknownLeader = "it is unknown which service leads, because the lease in the state store cannot be read; the log says why"
+
 // Config configures an [Elector]. All fields are required.
 type Config struct {
 	// Identity names this process in the lease.
@@ -145,7 +148,7 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 			return e.startUnknownTerm(ctx, err) // S3 may be down for all services, and one of them must notify
 		default:
 			e.logStandby("error "+awscall.Code(err), err.Error())
-			e.cfg.OnStandby("it is unknown which service leads")
+			e.cfg.OnStandby(UnknownLeader)
 			sleep(ctx, e.cfg.LeaseTime/retriesPerLease)
 		}
 	}
