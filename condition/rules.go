@@ -93,11 +93,18 @@ var (
 		explanation: "The service has no record of that cluster, because the cluster is new or the record was lost.",
 	})
 
+	OtherPaused = CodeWaitingForOtherClusters.define("OtherPaused", message{
+		actor:       Operator,
+		text:        "{order}{cluster} is paused",
+		remedy:      "resume {cluster}",
+		explanation: "The other cluster must finish its change first, and a pause does not end by itself.",
+	})
+
 	ClusterInterrupted = CodeWaitingForOtherClusters.define("ClusterInterrupted", message{
 		actor:       Service,
 		text:        "quorate.yaml allows {most} at a time, and the change of {cluster} is interrupted: {why}",
 		remedy:      "let that change finish, or raise the limit",
-		explanation: "A change that is paused, frozen or outside its window halfway still counts against atOnce and quorumAtOnce.",
+		explanation: "A change that is frozen or outside its window halfway still counts against atOnce and quorumAtOnce.",
 	})
 
 	ClustersAtWork = CodeWaitingForOtherClusters.define("ClustersAtWork", message{

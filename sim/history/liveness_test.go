@@ -109,7 +109,8 @@ func withholdsFix(c *cluster, g *group) string {
 		return ""
 	}
 
-	waitsForSlot := c.shows(condition.ClustersAtWork) || c.shows(condition.ClustersStuck) || c.shows(condition.ClusterInterrupted)
+	slotWaits := []condition.MessageID{condition.ClustersAtWork, condition.ClustersStuck, condition.ClusterInterrupted, condition.OtherPaused}
+	waitsForSlot := slices.ContainsFunc(slotWaits, func(wait condition.MessageID) bool { return c.shows(wait) })
 	// The revert of a finished rollout is an ordinary change.
 	isRemedy := o.wanted(g) == g.finished && c.mayAct() && !o.head().isRefused() && !waitsForSlot
 	if !isRemedy && !c.mustApply() {

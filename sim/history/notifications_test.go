@@ -229,7 +229,11 @@ func raisesFalseAlarm(c *cluster, n notify.Notice) string {
 	isTrueStall := n.Code == condition.CodeProgressDeadlineExceeded && time.Since(c.progressAt) >= progressDeadline && c.mustApply()
 	hasFaultyNeighbor := slices.ContainsFunc(c.clusters, func(other *cluster) bool { return other != c && other.hasFaults() })
 	isTrueOfOther := n.Code == condition.CodeOtherClusterUnhealthy && hasFaultyNeighbor
-	if !isAlarm(n) || isTrueStall || isTrueOfOther {
+	isPausedNeighbor := func(other *cluster) bool {
+		return other != c && slices.ContainsFunc(other.operator.recentCommits(), (*commit).isPaused)
+	}
+	awaitsResume := n.Code == condition.CodeWaitingForOtherClusters && slices.ContainsFunc(c.clusters, isPausedNeighbor)
+	if !isAlarm(n) || isTrueStall || isTrueOfOther || awaitsResume {
 		return ""
 	}
 	if !c.hasFaults() {

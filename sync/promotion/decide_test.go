@@ -107,6 +107,8 @@ func halts(name string) event {
 
 func pauses(name string) event { return reports(name, Outcome{Paused: true, Obstacle: "paused"}) }
 
+func freezes(name string) event { return reports(name, Outcome{Obstacle: "frozen until Monday"}) }
+
 func works(name string) event { return reports(name, Outcome{AtWork: true}) }
 
 func waits(name string) event {
@@ -178,10 +180,29 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			asks:     staging,
 			wantWait: condition.ClustersStuck,
 		},
-		"a slot that a paused change holds is not called work in progress": {
+		"a slot that a paused change holds needs a person": {
 			events:   []event{prodBegins, pauses(prod), commit(staging)},
 			asks:     staging,
+			wantWait: condition.OtherPaused,
+		},
+		"a slot that a frozen change holds becomes free by itself": {
+			events:   []event{prodBegins, freezes(prod), commit(staging)},
+			asks:     staging,
 			wantWait: condition.ClusterInterrupted,
+		},
+		"staging that is paused without the change needs a person": {
+			events:   []event{commit(staging), commit(prod), pauses(staging)},
+			asks:     prod,
+			wantWait: condition.OtherPaused,
+		},
+		"staging that is resumed needs no person": {
+			events:   []event{commit(staging), commit(prod), pauses(staging), rolls(staging), works(staging)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"staging that is paused with the change stops no one": {
+			events: []event{reports(staging, Outcome{Done: true, Applied: true, Paused: true}), commit(prod)},
+			asks:   prod,
 		},
 		"pausing a halted cluster does not let the change spread": {
 			events:   []event{prodBegins, halts(prod), pauses(prod), commit(peer)},
@@ -196,7 +217,7 @@ func TestWhichClusterGoesNext(t *testing.T) {
 		"a commit for a paused cluster does not free its slot": {
 			events:   []event{prodBegins, commit(prod), pauses(prod), commit(peer)},
 			asks:     peer,
-			wantWait: condition.ClusterInterrupted,
+			wantWait: condition.OtherPaused,
 		},
 		"a commit for a paused cluster inherits no admission": {
 			events:   []event{prodBegins, commit(staging), commit(prod), pauses(prod)},

@@ -33,7 +33,8 @@ type progress struct {
 	// NeedsPerson and Obstacle are those of the last [Outcome].
 	NeedsPerson bool   `json:"needsPerson,omitempty"`
 	Obstacle    string `json:"obstacle,omitempty"`
-	// Failed is [rules.ClusterState.Failed].
+	// Paused and Failed are those of [rules.ClusterState].
+	Paused bool `json:"paused,omitempty"`
 	Failed bool `json:"failed,omitempty"`
 }
 
@@ -49,6 +50,7 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		Slot:            p.Slot,
 		NeedsPerson:     p.NeedsPerson,
 		Obstacle:        p.Obstacle,
+		Paused:          p.Paused,
 		Failed:          p.Failed,
 		UnhealthyReason: p.UnhealthyReason,
 		Healthy:         p.Healthy,
@@ -141,8 +143,9 @@ func (p *Promotion) Record(outcome Outcome) []string {
 func (p progress) isEquivalentForOthers(q progress) bool {
 	sameHealth := (p.UnhealthyReason == "") == (q.UnhealthyReason == "") && p.Healthy.Equal(q.Healthy)
 	sameActivity := p.Busy == q.Busy && p.Slot == q.Slot
-	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
-	return p.Digest == q.Digest && sameHealth && sameActivity && sameObstacle
+	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.Paused == q.Paused
+	sameFailure := p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
+	return p.Digest == q.Digest && sameHealth && sameActivity && sameObstacle && sameFailure
 }
 
 // rebuildProgress returns what a reconcile shows of a lost record. That includes neither an admission nor a soak.
@@ -165,6 +168,7 @@ func (p progress) withWork(outcome Outcome) progress {
 
 	p.NeedsPerson = outcome.NeedsPerson
 	p.Obstacle = outcome.Obstacle
+	p.Paused = outcome.Paused && outcome.Obstacle != "" && !outcome.NeedsPerson
 
 	if outcome.Applied && p.Digest != outcome.Digest {
 		p.Digest = outcome.Digest

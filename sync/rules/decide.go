@@ -61,6 +61,8 @@ type ClusterState struct {
 	NeedsPerson bool
 	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
 	Obstacle string
+	// Paused is true if that obstacle is only a pause.
+	Paused bool
 	// Failed is true if the last change that has begun could not finish. Unlike NeedsPerson, it outlasts a pause and commits that
 	// do not begin.
 	Failed bool

@@ -83,6 +83,11 @@ func (e evaluation) checkEarlierCluster(environment string, other ClusterState) 
 			Answer: Refuse,
 			Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", other.Cluster),
 		}
+	case !other.UpToDate && other.Paused:
+		return Verdict{
+			Answer: Wait,
+			Reason: condition.Of(condition.OtherPaused, "order", order, "cluster", other.Cluster),
+		}
 	case !other.UpToDate:
 		return Verdict{
 			Answer: Wait,
@@ -211,8 +216,10 @@ func (l concurrencyLimit) check() Verdict {
 	}
 
 	names := strings.Join(busy, ", ")
-	interrupted := slices.IndexFunc(idle, func(other ClusterState) bool { return !other.NeedsPerson })
+	interrupted := slices.IndexFunc(idle, func(other ClusterState) bool { return !other.NeedsPerson && !other.Paused })
+	paused := slices.IndexFunc(idle, func(other ClusterState) bool { return other.Paused })
 
+	// A person must act only if no slot becomes free by itself.
 	var reason condition.Condition
 	switch {
 	case len(idle) < len(busy):
@@ -220,6 +227,9 @@ func (l concurrencyLimit) check() Verdict {
 	case interrupted >= 0:
 		other := idle[interrupted]
 		reason = condition.Of(condition.ClusterInterrupted, "most", l.description, "cluster", other.Cluster, "why", other.Obstacle)
+	case paused >= 0:
+		order := condition.Long{Whole: "quorate.yaml allows " + l.description + " at a time, and "}
+		reason = condition.Of(condition.OtherPaused, "order", order, "cluster", idle[paused].Cluster)
 	default:
 		reason = condition.Of(condition.ClustersStuck, "most", l.description, "busy", names)
 	}

@@ -94,3 +94,21 @@ func TestWaitsFormNoCircle(t *testing.T) {
 		})
 	}
 }
+
+func TestAFreezeOfAnEarlierEnvironmentDelaysTheEarliestStart(t *testing.T) {
+	thaw := noon.Add(48 * time.Hour)
+	r := Rules{Environments: []Environment{
+		{Name: "staging", Paths: []string{"staging"}, Freezes: []Freeze{{From: noon, To: thaw}}},
+		{Name: "prod", Paths: []string{"prod"}, After: []string{"staging"}},
+	}}
+
+	for name, staging := range map[string]ClusterState{
+		"staging has yet to begin":  {Cluster: "staging", Path: "staging"},
+		"staging is frozen halfway": {Cluster: "staging", Path: "staging", Begun: true},
+	} {
+		outlook := r.Forecast(Request{Now: noon, ClusterState: ClusterState{Path: "prod"}, Others: []ClusterState{staging}})
+		if !outlook.Earliest.Equal(thaw) {
+			t.Errorf("%s: earliest start = %s, want %s", name, outlook.Earliest, thaw)
+		}
+	}
+}

@@ -74,6 +74,7 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 		var start *Outlook
 
 		for _, other := range e.clustersIn(earlier) {
+			before := e.rules.newEvaluation(Request{Now: e.Now, ClusterState: other, Others: e.Others})
 			healthy := Outlook{Earliest: e.Now}
 			switch {
 			case e.isPromotedFrom(other):
@@ -84,10 +85,10 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 				unhealthy = append(unhealthy, other.Cluster)
 			case other.Begun:
 				behind = append(behind, other.Cluster)
+				healthy = before.forecastSchedule(healthy) // a freeze also stops a change halfway
 			default:
 				behind = append(behind, other.Cluster)
 				if start == nil {
-					before := e.rules.newEvaluation(Request{Now: e.Now, ClusterState: other, Others: e.Others})
 					start = new(before.forecastSchedule(before.forecastEarlierEnvironments()))
 				}
 				healthy = *start
