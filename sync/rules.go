@@ -89,9 +89,10 @@ func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unm
 	for name, managed := range p.set.clusters {
 		if managed.skipErr == nil {
 			clusters = append(clusters, promotion.Cluster{
-				Name:   name,
-				Path:   managed.want.File,
-				Digest: managed.want.SpecDigest,
+				Name:          name,
+				Path:          managed.want.File,
+				Digest:        managed.want.SpecDigest,
+				UnsizedDigest: managed.want.UnsizedDigest,
 			})
 		}
 	}

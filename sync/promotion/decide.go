@@ -61,7 +61,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 	others := p.describeOtherClusters(cluster.Name)
 	own, isRecorded := p.progress[cluster.Name]
 	if !isRecorded && request.Begun {
-		own.Busy = cluster.Digest
+		own.Busy = cluster.UnsizedDigest
 	}
 
 	// After the record was lost, several clusters may claim one slot.
@@ -98,7 +98,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		own.Slot = request.NeededSlot
 	}
 	if !request.Partial {
-		own = own.withAdmission(cluster.Digest, others, now)
+		own = own.withAdmission(cluster, others, now)
 		delete(p.blocked, cluster.Name)
 	}
 	p.setProgress(cluster.Name, own)

@@ -3,6 +3,7 @@ package promotion
 import (
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,7 +39,8 @@ func (c *company) publishHead() {
 
 	var clusters []Cluster
 	for name, digest := range c.digests {
-		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest})
+		unsized := strings.ReplaceAll(digest, scaled, "")
+		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest, UnsizedDigest: unsized})
 	}
 	c.SetHead(gitrepo.Commit{}, book, clusters)
 }
@@ -68,6 +70,16 @@ func loseRecord(c *company) {
 func commit(name string) event {
 	return func(c *company) {
 		c.digests[name] += "+"
+		c.publishHead()
+	}
+}
+
+// scaled is what a commit that only scales workers adds to a digest.
+const scaled = "*"
+
+func scales(name string) event {
+	return func(c *company) {
+		c.digests[name] += scaled
 		c.publishHead()
 	}
 }
@@ -143,6 +155,20 @@ func TestWhichClusterGoesNext(t *testing.T) {
 		},
 		"a later commit for prod does not inherit it": {
 			events:   []event{prodBegins, commit(staging), commit(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"scaling the workers keeps the admission": {
+			events: []event{prodBegins, commit(staging), scales(prod), works(prod)},
+			asks:   prod,
+		},
+		"scaling the workers admits no other content": {
+			events:   []event{prodBegins, commit(staging), commit(prod), scales(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"a cluster at rest gets a new size after staging": {
+			events:   []event{scales(staging), scales(prod)},
 			asks:     prod,
 			wantWait: condition.EarlierLacksChange,
 		},

@@ -23,8 +23,8 @@ type progress struct {
 	// FailedAt is when a problem last ended the soak.
 	FailedAt time.Time `json:"failedAt,omitzero"`
 
-	// Busy is the digest of the manifests that are being applied. It is empty once nothing is left to do. AdmittedAt is when the
-	// rules let them begin, or zero if the record of that was lost.
+	// Busy is the UnsizedDigest of the manifests that are being applied. It is empty once nothing is left to do. AdmittedAt is when
+	// the rules let them begin, or zero if the record of that was lost.
 	Busy       string    `json:"applyingDigest,omitempty"`
 	AdmittedAt time.Time `json:"admittedAt,omitzero"`
 	// Slot is the one that the cluster holds.
@@ -45,7 +45,7 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		Cluster:         cluster.Name,
 		Path:            cluster.Path,
 		UpToDate:        isReadable && p.Digest == cluster.Digest,
-		Begun:           isReadable && p.Busy == cluster.Digest,
+		Begun:           isReadable && p.Busy == cluster.UnsizedDigest,
 		AdmittedAt:      p.AdmittedAt,
 		Slot:            p.Slot,
 		NeedsPerson:     p.NeedsPerson,
@@ -58,22 +58,22 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 	}
 }
 
-// withAdmission returns the progress after the rules have allowed the manifests with this digest.
-func (p progress) withAdmission(digest string, others []rules.ClusterState, now time.Time) progress {
+// withAdmission returns the progress after the rules have allowed the cluster's manifests.
+func (p progress) withAdmission(cluster Cluster, others []rules.ClusterState, now time.Time) progress {
 	// The time is renewed only where it matters, so that the record is not saved in every reconcile.
 	hasFailedSince := func(other rules.ClusterState) bool { return other.FailedAt.After(p.AdmittedAt) }
-	if p.Busy != digest || p.AdmittedAt.IsZero() || slices.ContainsFunc(others, hasFailedSince) {
+	if p.Busy != cluster.UnsizedDigest || p.AdmittedAt.IsZero() || slices.ContainsFunc(others, hasFailedSince) {
 		p.AdmittedAt = now
 	}
 
 	// Whatever was stuck, other manifests may be its fix. Failed stays until their first reconcile has shown that.
-	if p.Busy != digest {
-		p.Busy = digest
+	if p.Busy != cluster.UnsizedDigest {
+		p.Busy = cluster.UnsizedDigest
 		p.NeedsPerson = false
 	}
 
 	// A revert must not find the old manifests applied and soaked.
-	if p.Digest != digest {
+	if p.Digest != cluster.Digest {
 		p.Digest = ""
 		p.Healthy = time.Time{}
 	}
@@ -126,10 +126,10 @@ func (p *Promotion) Record(outcome Outcome) []string {
 		if outcome.Locked {
 			return nil
 		}
-		before = rebuildProgress(outcome)
+		before = rebuildProgress(cluster, outcome)
 	}
 
-	updated := before.withWork(outcome).withHealth(outcome, time.Now().UTC().Round(0))
+	updated := before.withWork(cluster, outcome).withHealth(outcome, time.Now().UTC().Round(0))
 	updated.Path = cluster.Path
 	p.setProgress(outcome.Cluster, updated)
 
@@ -149,10 +149,10 @@ func (p progress) isEquivalentForOthers(q progress) bool {
 }
 
 // rebuildProgress returns what a reconcile shows of a lost record. That includes neither an admission nor a soak.
-func rebuildProgress(outcome Outcome) progress {
+func rebuildProgress(cluster Cluster, outcome Outcome) progress {
 	var rebuilt progress
 	if outcome.Begun {
-		rebuilt.Busy = outcome.Digest
+		rebuilt.Busy = cluster.UnsizedDigest
 	}
 	if outcome.Begun || outcome.AtWork {
 		rebuilt.Slot = outcome.NeededSlot
@@ -161,7 +161,7 @@ func rebuildProgress(outcome Outcome) progress {
 }
 
 // withWork returns the progress with the manifests, the admission and the slot that the cluster has after a reconcile.
-func (p progress) withWork(outcome Outcome) progress {
+func (p progress) withWork(cluster Cluster, outcome Outcome) progress {
 	if outcome.Locked {
 		return p
 	}
@@ -176,7 +176,7 @@ func (p progress) withWork(outcome Outcome) progress {
 	}
 
 	// An admission belongs to one change.
-	if outcome.Done || p.Busy != outcome.Digest {
+	if outcome.Done || p.Busy != cluster.UnsizedDigest {
 		p.Busy = ""
 		p.AdmittedAt = time.Time{}
 	}

@@ -43,6 +43,8 @@ type Cluster struct {
 	Path string
 	// Digest is the SpecDigest of the manifests. If they cannot be read, Digest is empty and ReadError explains why.
 	Digest, ReadError string
+	// UnsizedDigest leaves out the sizes of the worker groups. An admission is for this digest, so a scale-up stops no rollout.
+	UnsizedDigest string
 	// Unmanaged is true if the cluster is outside the service's folder. Such a cluster has no Digest.
 	Unmanaged bool
 }

@@ -18,8 +18,8 @@ type startConditions struct {
 	isPaused, needsConfirmation bool
 	// slot is the one that the whole plan needs.
 	slot rules.Slot
-	// keepsAdmission is set if the pull request is no new change, because it only pauses, resumes or confirms.
-	keepsAdmission bool
+	// keepsSpec is set if the pull request only pauses, resumes or confirms. keepsAdmission is also set if it scales workers.
+	keepsSpec, keepsAdmission bool
 
 	// annotation is the line of YAML that overrides the rules. overridden is set if the manifests have it.
 	annotation string
@@ -51,7 +51,8 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 		isPaused:          p.Pause().IsSet(),
 		needsConfirmation: p.AwaitsConfirmation().IsSet(),
 		slot:              rules.SlotFor(p.Plan),
-		keepsAdmission:    c.base != nil && c.base.SpecDigest == c.want.SpecDigest,
+		keepsSpec:         c.base != nil && c.base.SpecDigest == c.want.SpecDigest,
+		keepsAdmission:    c.base != nil && c.base.UnsizedDigest == c.want.UnsizedDigest,
 		annotation:        override.Line(),
 		overridden:        override.Confirmed,
 		addsCapacity:      p.Plan.AddsCapacity(),
@@ -93,7 +94,7 @@ func (res reviewResult) newRequest(cluster string) rules.Request {
 			state := states[name]
 			state.Cluster = name
 			state.Path = plan.file
-			state.UpToDate = state.UpToDate && plan.start.keepsAdmission
+			state.UpToDate = state.UpToDate && plan.start.keepsSpec
 			state.Begun = state.Begun && plan.start.keepsAdmission
 			states[name] = state
 		}

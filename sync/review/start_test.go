@@ -108,17 +108,23 @@ environments:
 			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging", Begun: true}},
 			want:     "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
 		},
-		"more workers interrupt a rollout while staging is behind": {
+		"another change interrupts a rollout while staging is behind": {
 			hour:     10,
 			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging"}, rolling},
-			start:    startConditions{addsCapacity: true, onlyAddsCapacity: true},
-			want: "At once after the merge. ⚠ An earlier change is in progress. " +
+			want: "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 30 min after the merge." + closes +
+				" ⚠ An earlier change is in progress. " +
 				"After this merge, the rest of it waits for staging to be up to date, then a soak of 30 min.",
+		},
+		"more workers do not interrupt a rollout": {
+			hour:     10,
+			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging"}, rolling},
+			start:    startConditions{addsCapacity: true, onlyAddsCapacity: true, keepsAdmission: true},
+			want:     "At once after the merge.",
 		},
 		"a confirmation does not interrupt a rollout": {
 			hour:     10,
 			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging"}, rolling},
-			start:    startConditions{keepsAdmission: true},
+			start:    startConditions{keepsSpec: true, keepsAdmission: true},
 			want:     "At once after the merge." + closes,
 		},
 		"a peer is at work": {
