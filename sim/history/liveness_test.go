@@ -109,8 +109,12 @@ func withholdsFix(c *cluster, g *group) string {
 		return ""
 	}
 
-	slotWaits := []condition.MessageID{condition.ClustersAtWork, condition.ClustersStuck, condition.ClusterInterrupted, condition.OtherPaused}
-	waitsForSlot := slices.ContainsFunc(slotWaits, func(wait condition.MessageID) bool { return c.shows(wait) })
+	waitsForQuorumSlot := c.shows(condition.ClustersStuck) || c.shows(condition.ClusterInterrupted) || c.shows(condition.OtherPaused)
+	replacesControlPlane := slices.ContainsFunc(c.instances, func(i *instance) bool {
+		return i.isControlPlane() && i.stays() && i.Template != o.wanted(i.group)
+	})
+	waitsForSlot := c.shows(condition.ClustersAtWork) || (waitsForQuorumSlot && replacesControlPlane)
+
 	// The revert of a finished rollout is an ordinary change.
 	isRemedy := o.wanted(g) == g.finished && c.mayAct() && !o.head().isRefused() && !waitsForSlot
 	if !isRemedy && !c.mustApply() {

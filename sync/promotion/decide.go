@@ -22,6 +22,8 @@ type Request struct {
 	DeletesCluster bool
 	// Overridden is true if the plan need not wait for a window, a freeze or the order of environments.
 	Overridden bool
+	// Reverts is true if the plan only undoes an unfinished rollout.
+	Reverts bool
 	// Partial is true if the plan is only a remedy, and the rest of the manifests goes on waiting. It takes a slot, and admits nothing.
 	Partial bool
 	// Begun is true if the cluster's own records say that it is applying these manifests. It stands in for a lost record.
@@ -76,6 +78,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		Others:         others,
 		NeededSlot:     request.NeededSlot,
 		Overridden:     request.Overridden,
+		Reverts:        request.Reverts,
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
 		DeletesCluster: request.DeletesCluster,

@@ -93,6 +93,12 @@ func rolls(name string) event {
 	return func(c *company) { c.begin(name, rules.OrdinarySlot) }
 }
 
+// revertsAlone asks for a revert that goes ahead of the cluster's other changes.
+func (c *company) revertsAlone(name string, slot rules.Slot) condition.Condition {
+	request := Request{Cluster: name, Digest: c.digests[name], NeededSlot: slot, Overridden: true, Reverts: true, Partial: true}
+	return c.Decide(request).Reason
+}
+
 func isForecast(name string) event {
 	return func(c *company) {
 		c.Decide(Request{Cluster: name, Digest: c.digests[name], NeededSlot: rules.QuorumSlot, DryRun: true})
@@ -129,6 +135,22 @@ func waits(name string) event {
 
 func finishesNode(name string) event {
 	return reports(name, Outcome{Begun: true, NeededSlot: rules.QuorumSlot, WaitsForOthers: true, AtWork: true})
+}
+
+// playEvents returns a company that was at rest, after the events.
+func playEvents(t *testing.T, events []event) *company {
+	c := &company{t: t, digests: map[string]string{staging: "1", prod: "1", peer: "1"}}
+	loseRecord(c)
+	for cluster := range c.digests {
+		rests(cluster)(c)
+	}
+	time.Sleep(time.Hour) // the soak, on the fake clock
+
+	for _, play := range events {
+		play(c)
+		time.Sleep(time.Minute)
+	}
+	return c
 }
 
 func TestWhichClusterGoesNext(t *testing.T) {
@@ -326,20 +348,46 @@ func TestWhichClusterGoesNext(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := &company{t: t, digests: map[string]string{staging: "1", prod: "1", peer: "1"}}
-				loseRecord(c)
-				for cluster := range c.digests {
-					rests(cluster)(c)
-				}
-				time.Sleep(time.Hour) // the soak, on the fake clock
-
-				for _, play := range tc.events {
-					play(c)
-					time.Sleep(time.Minute)
-				}
-
+				c := playEvents(t, tc.events)
 				if got := c.ask(tc.asks, rules.QuorumSlot); got.MessageID != tc.wantWait {
 					t.Errorf("%s waits for %q (%s), want %q", tc.asks, got.MessageID, got, tc.wantWait)
+				}
+			})
+		})
+	}
+}
+
+func TestARevertWaitsOnlyForClustersAtWork(t *testing.T) {
+	for name, tc := range map[string]struct {
+		holder   event
+		slot     rules.Slot
+		wantWait condition.MessageID
+	}{
+		"it passes a halted cluster": {holder: halts(prod), slot: rules.OrdinarySlot},
+		"it passes a paused cluster": {holder: pauses(prod), slot: rules.OrdinarySlot},
+		"it passes a frozen cluster": {holder: freezes(prod), slot: rules.OrdinarySlot},
+		"it waits for a cluster that is at work": {
+			holder:   works(prod),
+			slot:     rules.OrdinarySlot,
+			wantWait: condition.ClustersAtWork,
+		},
+		"quorumAtOnce still counts a halted cluster": {
+			holder:   halts(prod),
+			slot:     rules.QuorumSlot,
+			wantWait: condition.ClustersStuck,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := playEvents(t, []event{prodBegins, tc.holder, commit(peer)})
+
+				if got := c.revertsAlone(peer, tc.slot); got.MessageID != tc.wantWait {
+					t.Errorf("the revert waits for %q (%s), want %q", got.MessageID, got, tc.wantWait)
+				}
+
+				rest := Request{Cluster: peer, Digest: c.digests[peer], NeededSlot: rules.OrdinarySlot, Overridden: true}
+				if c.Decide(rest).Answer == rules.Proceed {
+					t.Error("the other changes have passed atOnce with the revert")
 				}
 			})
 		})

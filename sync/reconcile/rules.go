@@ -59,18 +59,23 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 		result.Override = override.ID
 		verdict.Reason = condition.Of(condition.RulesOverridden)
 	}
-	if !verdict.Overridable {
+	if verdict.Overridable {
+		verdict.Reason.Override = planned.Confirmations.Add(override).Value
+		if verdict.Answer == rules.Wait && planned.Plan.AddsCapacity() {
+			// An author who only needs the workers must not think that they need the ID.
+			verdict.Reason = verdict.Reason.Prefix("workers scale now, the rest later: ")
+		}
+	}
+
+	waitsForSlot := !verdict.Overridable && len(verdict.WaitsFor) > 0
+	if !verdict.Overridable && !waitsForSlot {
 		return nil
 	}
-
-	verdict.Reason.Override = planned.Confirmations.Add(override).Value
-	if verdict.Answer == rules.Wait && planned.Plan.AddsCapacity() {
-		// An author who only needs the workers must not think that they need the ID.
-		verdict.Reason = verdict.Reason.Prefix("workers scale now, the rest later: ")
-	}
-
 	if revert, found := planned.RevertPart(); found {
 		run.releaseRevert(revert, result)
+		return nil
+	}
+	if waitsForSlot {
 		return nil
 	}
 	return run.releaseRestore(ctx, result)
@@ -107,10 +112,11 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 	return growth
 }
 
-// releaseRevert makes a revert the result's plan. It takes nodes out of service, so it still needs a slot.
+// releaseRevert makes a revert the result's plan. It takes nodes out of service, so it still waits for clusters that are at work.
 func (run reconcileRun) releaseRevert(revert planning.Planned, result *Result) {
 	request := run.describePlan(revert)
 	request.Overridden = true
+	request.Reverts = true
 	request.Partial = true
 
 	if verdict := run.Source.EvaluateRules(request); isGated(&verdict) {
@@ -157,6 +163,7 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 		Digest:         run.Cluster.SpecDigest,
 		Commit:         run.Commit,
 		NeededSlot:     slot,
+		Reverts:        planned.OnlyReverts(),
 		DestroyCount:   len(destructive),
 		Resources:      planned.State.Topology.Len(),
 		DeletesCluster: plan.IsTeardown(),

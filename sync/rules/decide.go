@@ -17,6 +17,8 @@ type Request struct {
 	NeededSlot Slot
 	// Overridden is true if the change need not wait for a window, a freeze or the order of environments.
 	Overridden bool
+	// Reverts is true if the change only undoes an unfinished rollout.
+	Reverts bool
 
 	// Others are the other clusters of the repository.
 	Others []ClusterState

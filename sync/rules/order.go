@@ -139,6 +139,9 @@ func (c ClusterState) hasFailedWithChange() bool {
 	return isUnhealthy || c.Failed
 }
 
+// isIdle reports whether the cluster's work is halted, paused, frozen or outside its window.
+func (c ClusterState) isIdle() bool { return c.NeedsPerson || c.Obstacle != "" }
+
 func (c ClusterState) describeProblem() string { return cmp.Or(c.UnhealthyReason, c.Obstacle) }
 
 // checkPeersObserved blocks a new change until [evaluation.checkPeerHealth] knows all peers.
@@ -168,8 +171,8 @@ func (e evaluation) clustersIn(environment string) []ClusterState {
 	})
 }
 
-// checkConcurrency enforces the limits on how many clusters may change at the same time. A cluster that holds a slot can be blocked
-// only by the quorum limit, which counts changes to etcd members, and only if its change has newly become one.
+// checkConcurrency enforces the limits on how many clusters may change at the same time. A change that has begun and holds a slot
+// can be blocked only by the quorum limit, which counts changes to etcd members, and only if it has newly become one.
 func (e evaluation) checkConcurrency() Verdict {
 	for _, limit := range e.concurrencyLimits() {
 		if verdict := limit.check(); verdict.Answer != Proceed {
@@ -207,7 +210,7 @@ func (l concurrencyLimit) check() Verdict {
 		}
 
 		busy = append(busy, other.Cluster)
-		if other.NeedsPerson || other.Obstacle != "" {
+		if other.isIdle() {
 			idle = append(idle, other)
 		}
 	}
@@ -240,13 +243,18 @@ func (l concurrencyLimit) check() Verdict {
 func (e evaluation) concurrencyLimits() []concurrencyLimit {
 	var limits []concurrencyLimit
 
-	holdsSlot := func(other ClusterState) bool { return other.Slot != NoSlot }
+	// A revert spreads no change, so it waits only for clusters that are at work.
+	holdsSlot := func(other ClusterState) bool {
+		letsRevertPass := e.Reverts && other.isIdle()
+		return other.Slot != NoSlot && !letsRevertPass
+	}
 
 	// A peer that was interrupted continues first. Otherwise more clusters than the limit would be half changed.
-	goesLast := !e.Begun && !e.Overridden
+	goesLast := !e.Begun && !e.Overridden && e.Slot == NoSlot
 	goesFirst := func(peer ClusterState) bool { return holdsSlot(peer) || (peer.Begun && goesLast) }
 
-	if e.Slot == NoSlot {
+	// A new change is checked even if its cluster has a slot, because a revert may have taken that beyond the limit.
+	if e.Slot == NoSlot || !e.Begun {
 		limits = append(limits,
 			concurrencyLimit{
 				most:        e.rules.MaxConcurrent,
