@@ -16,7 +16,7 @@ func (run reconcileRun) releaseRestore(ctx context.Context, result *Result) erro
 		if cleanup, found := planned.RestoreCleanup(); found {
 			result.Planned = cleanup
 			result.growth = nil // the cleanup resizes the groups itself
-			result.postponed = result.Verdict.Reason.Prefix("only the restore goes ahead: ")
+			result.postponed = result.Verdict.Reason.Suffix("; only the restore goes ahead")
 			result.Verdict = nil
 		}
 		return nil
@@ -33,7 +33,7 @@ func (run reconcileRun) releaseRestore(ctx context.Context, result *Result) erro
 		}
 	}
 	if !planned.Restore.Alone {
-		result.Verdict.Reason = result.Verdict.Reason.Prefix("the restore needs the whole plan: ")
+		result.Verdict.Reason = result.Verdict.Reason.Suffix("; the restore needs the whole plan")
 	}
 	return nil
 }

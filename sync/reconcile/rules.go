@@ -61,10 +61,10 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 	}
 	if verdict.Overridable {
 		verdict.Reason.Override = planned.Confirmations.Add(override).Value
-		if verdict.Answer == rules.Wait && planned.Plan.AddsCapacity() {
-			// An author who only needs the workers must not think that they need the ID.
-			verdict.Reason = verdict.Reason.Prefix("workers scale now, the rest later: ")
-		}
+	}
+	if len(result.growth) > 0 {
+		// An author who only needs the workers must not think that they need the ID.
+		verdict.Reason = verdict.Reason.Suffix("; workers scale now, without waiting")
 	}
 
 	waitsForSlot := !verdict.Overridable && len(verdict.WaitsFor) > 0
@@ -125,7 +125,7 @@ func (run reconcileRun) releaseRevert(revert planning.Planned, result *Result) {
 	}
 
 	result.Planned = revert
-	result.postponed = result.Verdict.Reason.Prefix("only the revert goes ahead: ")
+	result.postponed = result.Verdict.Reason.Suffix("; only the revert goes ahead")
 	result.Verdict = nil
 }
 
