@@ -37,8 +37,9 @@ corrections of drift and changes of the status, such as an outage, have entries
 of their own. This needs only a clone of the repository, and works offline.
 
 With --verify, check the whole log for forged, edited, deleted or reordered
-records instead. It prints each finding, and exits 1 if there is any. It also
-names the records whose commits do not explain the whole change.
+records instead. It prints each finding, and exits 1 if there is any. It exits 3
+if another key has continued a cluster's records: that is a new service, or a
+forger. It also names the records whose commits do not explain the whole change.
 docs/reference/audit-log.md lists what it can and cannot detect.`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
@@ -202,6 +203,9 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("--since %q: write a duration such as 36h, a date such as 2006-01-02, or an RFC 3339 time", text)
 }
 
+// exitUnproven means that the audit log shows no tampering, but cannot rule it out.
+const exitUnproven = 3
+
 // verifyAuditLog checks the audit log for tampering, and prints the result. It exits 1 if there is a finding.
 func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 	trail, archive, err := readAuditLog(o.repo)
@@ -220,20 +224,31 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 	trail.HasCommit = archive.HasCommit
 
 	findings := trail.Verify()
-	if err := printVerification(w, o.output, findings, trail.Caveats(), trail.Heads()); err != nil {
+	unproven := trail.ListUnproven()
+	if err := printVerification(w, o.output, trail, findings, unproven); err != nil {
 		return fmt.Errorf("print the findings: %w", err)
 	}
-	if len(findings) > 0 {
+
+	switch {
+	case len(findings) > 0:
 		return errProblems
+	case len(unproven) > 0:
+		return exitError(exitUnproven)
 	}
 	return nil
 }
 
-// printVerification prints the findings. heads are the last records of the clusters; the text output lists them only if there
-// is no finding.
-func printVerification(w io.Writer, output string, findings []audit.Finding, caveats []string, heads []audit.Link) error {
+// printVerification prints the findings. The text output lists the last record of each cluster only if there is no finding.
+func printVerification(w io.Writer, output string, trail audit.Trail, findings []audit.Finding, unproven []string) error {
+	caveats := trail.Caveats()
+	heads := trail.Heads()
 	if output == "json" {
-		return writeJSON(w, map[string]any{"findings": nonNil(findings), "notes": nonNil(caveats), "heads": nonNil(heads)})
+		return writeJSON(w, map[string]any{
+			"findings": nonNil(findings),
+			"unproven": nonNil(unproven),
+			"notes":    nonNil(caveats),
+			"heads":    nonNil(heads),
+		})
 	}
 
 	for _, finding := range findings {
@@ -242,10 +257,16 @@ func printVerification(w io.Writer, output string, findings []audit.Finding, cav
 	for _, caveat := range caveats {
 		fmt.Fprintln(w, "note: "+printable.Line(caveat))
 	}
-	if len(findings) == 0 {
-		for _, head := range heads {
-			fmt.Fprintf(w, "%s: ok, the last of %d records has the SHA-256 %s\n", head.Cluster, head.Sequence, head.SHA256)
+	if len(findings) > 0 {
+		return nil
+	}
+
+	for _, head := range heads {
+		verdict := "ok"
+		if slices.Contains(unproven, head.Cluster) {
+			verdict = "unproven"
 		}
+		fmt.Fprintf(w, "%s: %s, the last of %d records has the SHA-256 %s\n", head.Cluster, verdict, head.Sequence, head.SHA256)
 	}
 	return nil
 }

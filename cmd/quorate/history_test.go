@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -41,7 +42,15 @@ func runAsEve(t *testing.T, dir, commands string) string {
 func newAuditedRepository(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	commit := runAsEve(t, dir, `git init -q --bare -b main; git update-ref HEAD $(git commit-tree -m Add $(git mktree)); git rev-parse HEAD`)
+	runAsEve(t, dir, `git init -q --bare -b main; git update-ref HEAD $(git commit-tree -m Add $(git mktree))`)
+	addAuditRecords(t, dir)
+	return dir
+}
+
+// addAuditRecords adds two records of small.example.com to a repository, as a service with a new key.
+func addAuditRecords(t *testing.T, dir string) {
+	t.Helper()
+	commit := runAsEve(t, dir, "git rev-parse HEAD")
 	repo, err := gitrepo.Open(gitrepo.Config{URL: dir, Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +73,20 @@ func newAuditedRepository(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	return dir
+}
+
+func TestHistoryVerifyDoesNotVouchForASecondKey(t *testing.T) {
+	t.Parallel()
+	origin := newAuditedRepository(t)
+	addAuditRecords(t, origin)
+
+	out, err := executeLine(t, "history --verify --repo "+origin)
+	if !errors.Is(err, exitError(exitUnproven)) {
+		t.Errorf("error = %v, want exit code %d", err, exitUnproven)
+	}
+	if want := "small.example.com: unproven"; !strings.Contains(out, want) {
+		t.Errorf("want %q in\n%s", want, out)
+	}
 }
 
 func TestHistoryShowsWhoMadeAFieldAndWhatHasNoCommit(t *testing.T) {

@@ -11,16 +11,11 @@ import (
 // Tampered is the result of a record in which a service reports that the log was tampered with.
 const Tampered Result = "tampered"
 
-// handoverTime is how long after another shard this service may learn that a cluster has moved there.
-const handoverTime = 4 * time.Minute
-
 // An inspection compares one cluster's records with what this service remembers of them.
 type inspection struct {
 	// own is the key of this service.
 	own string
-	// wasWatching is set if this process has inspected the cluster before, so that it has been running since the new records began.
-	wasWatching bool
-	now         time.Time
+	now time.Time
 
 	// head is updated with what the inspection learns, and reports has the records in which to say what is wrong.
 	head    clusterHead
@@ -57,22 +52,8 @@ func (in *inspection) run(tree Tree, cluster string) error {
 	}
 	slices.Reverse(added)
 
-	in.judgeRival()
 	in.judgeRecords(last, added)
 	return nil
-}
-
-// judgeRival reports a rival as a stranger, once the cluster has stayed with this service for longer than a move takes.
-func (in *inspection) judgeRival() {
-	suspect := in.head.Rival
-	if suspect.Key == "" || (in.head.Owned && in.now.Sub(suspect.Since) < handoverTime) {
-		return
-	}
-
-	in.head.Rival = rival{}
-	if in.head.Owned {
-		in.report(Tampered, "a stranger has signed %s with the key %.12s, while this service managed the cluster", suspect.Records, suspect.Key)
-	}
 }
 
 // judgeRecords decides what to report. last is what the log now has in the place of head.Link, and added are the records after it.
@@ -110,11 +91,6 @@ func (in *inspection) judgeRecords(last hashedRecord, added []hashedRecord) {
 	}
 	key := foreign[0].Signer
 	in.report(Noticed, "the cluster's service did not write %s: the key %.12s is another service's, or a forger's", nameRecords(foreign), key)
-
-	// While this service was down, another may have managed the cluster.
-	if in.wasWatching && in.head.Rival.Key == "" {
-		in.head.Rival = rival{Key: key, Records: nameRecords(foreign), Since: in.now}
-	}
 }
 
 // nameRecords names the first record and counts the rest, as in "record 7 of ha.example.com and 2 more".
@@ -145,7 +121,7 @@ func (in *inspection) report(result Result, format string, args ...any) {
 func (l *Log) inspectChains(tree Tree, heads map[string]clusterHead) ([]Record, error) {
 	var all []Record
 	for _, cluster := range slices.Sorted(maps.Keys(heads)) {
-		in := inspection{own: l.signer.id, wasWatching: l.inspected[cluster], now: time.Now(), head: heads[cluster]}
+		in := inspection{own: l.signer.id, now: time.Now(), head: heads[cluster]}
 		if err := in.run(tree, cluster); err != nil {
 			return nil, fmt.Errorf("check the trail of %s: %w", cluster, err)
 		}
@@ -195,7 +171,6 @@ func (l *Log) Release(cluster string) error {
 	return l.updateSpool(func(s *spool) {
 		head := s.Heads[cluster]
 		head.Owned = false
-		head.Rival = rival{}
 		s.Heads[cluster] = head
 	})
 }

@@ -8,9 +8,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -226,60 +225,37 @@ func TestAnAppendedRecordIsReportedOnceAndChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAKeyThatTakesOverFromARunningServiceIsAStranger(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		// before runs after the other key's record, and after runs once the service has noticed that.
-		before, after func(*notesFixture)
-		wait          time.Duration
-		wantStranger  bool
+func TestAKeyThatTakesOverIsUnprovenAndNoFinding(t *testing.T) {
+	for name, tc := range map[string]struct {
+		play         func(*notesFixture)
+		wantUnproven []string
 	}{
-		{
-			name:         "the cluster stays with the service",
-			wait:         handoverTime,
-			wantStranger: true,
+		"a restarted service keeps its key": {
+			play: func(s *notesFixture) { s.service = s.open(s.stateFile) },
 		},
-		{
-			name:         "a restart does not make the service forget",
-			after:        func(s *notesFixture) { s.service = s.open(s.stateFile) },
-			wait:         handoverTime,
-			wantStranger: true,
+		"another key writes while the service runs": {
+			play:         func(s *notesFixture) { s.change(s.openAnother()) },
+			wantUnproven: []string{"ha"},
 		},
-		{
-			name: "the service may not have seen a move yet",
-			wait: handoverTime - time.Second,
-		},
-		{
-			name:  "the new shard has seen the move first",
-			after: func(s *notesFixture) { s.must(s.service.Release("ha")) },
-			wait:  handoverTime,
-		},
-		{
-			name:   "the other service ran while this one was down",
-			before: func(s *notesFixture) { s.service = s.open(s.stateFile) },
-			wait:   handoverTime,
+		"another key writes while the service is down": {
+			play: func(s *notesFixture) {
+				s.change(s.openAnother())
+				s.service = s.open(s.stateFile)
+			},
+			wantUnproven: []string{"ha"},
 		},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newNotesFixture(t)
-				s.change(s.openAnother())
-				if tt.before != nil {
-					tt.before(s)
-				}
-				s.change(s.service)
-				if tt.after != nil {
-					tt.after(s)
-				}
+		t.Run(name, func(t *testing.T) {
+			s := newNotesFixture(t)
+			tc.play(s)
+			s.change(s.service)
 
-				time.Sleep(tt.wait) // simulated
-				s.must(s.service.Inspect(t.Context()))
-
-				findings := s.trail().Verify()
-				if strings.Contains(fmt.Sprint(findings), "a stranger has signed record 2") != tt.wantStranger || len(findings) > 1 {
-					t.Errorf("findings = %v, want a stranger: %t", findings, tt.wantStranger)
-				}
-			})
+			if findings := s.trail().Verify(); len(findings) > 0 {
+				t.Errorf("findings = %v, want none", findings)
+			}
+			if got := s.trail().ListUnproven(); !slices.Equal(got, tc.wantUnproven) {
+				t.Errorf("unproven clusters = %q, want %q", got, tc.wantUnproven)
+			}
 		})
 	}
 }

@@ -56,8 +56,6 @@ type Log struct {
 	mu     sync.Mutex
 	spool  spool
 	pushMu netutil.Mutex // one push at a time
-	// inspected has the clusters whose records this process has checked. pushMu guards it.
-	inspected map[string]bool
 }
 
 // Open loads the spool, the queue of unpushed records, that an earlier process saved. Each reconcile that was still in
@@ -72,9 +70,8 @@ func Open(cfg Config) (*Log, error) {
 	}
 
 	l := &Log{
-		cfg:       cfg,
-		spool:     spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}},
-		inspected: map[string]bool{},
+		cfg:   cfg,
+		spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}},
 	}
 	if err := cfg.State.Load(&l.spool); err != nil {
 		return nil, wrapSpoolError(err)

@@ -68,7 +68,7 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 // A pushResult is what the spool must learn from a push.
 type pushResult struct {
 	sent []hashedRecord
-	// heads has the new Link, Commit, Signers and Rival of each cluster that was inspected.
+	// heads has the new Link, Commit and Signers of each cluster that was inspected.
 	heads map[string]clusterHead
 }
 
@@ -91,9 +91,6 @@ func (l *Log) inspectAndAppend(ctx context.Context, heads map[string]clusterHead
 		return pushResult{}, err
 	}
 
-	for cluster := range heads {
-		l.inspected[cluster] = true
-	}
 	for _, report := range reports {
 		l.cfg.OnReport(report)
 	}
@@ -130,7 +127,6 @@ func (l *Log) markPushed(pushed pushResult) error {
 			head.Link = next.Link
 			head.Commit = next.Commit
 			head.Signers = next.Signers
-			head.Rival = next.Rival
 			s.Heads[cluster] = head
 		}
 

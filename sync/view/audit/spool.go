@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-	"time"
 )
 
 // The backlog of unpushed audit records grows while the repository rejects pushes, and must stay small enough to be read in
@@ -44,16 +43,6 @@ type clusterHead struct {
 	Owned bool `json:"owned,omitempty"`
 	// Signers are the keys of other services whose records of the cluster were expected, or have been reported.
 	Signers []string `json:"signers,omitempty"`
-	// Rival is set once another key has taken over while this service was managing the cluster.
-	Rival rival `json:"rival,omitzero"`
-}
-
-// A rival is a key that has claimed a cluster of this service. It is another shard's only if the manifests leave this service soon.
-type rival struct {
-	Key string `json:"key"`
-	// Records names what it has signed, as [nameRecords] does.
-	Records string    `json:"records"`
-	Since   time.Time `json:"since"`
 }
 
 // enqueue adds a record to the backlog, replacing any record with the same ID. It sorts the backlog by end time, and drops the

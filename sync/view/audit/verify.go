@@ -85,6 +85,14 @@ func (t Trail) Caveats() []string {
 	return caveats
 }
 
+// ListUnproven returns the clusters whose records another key has continued, sorted. Any user who can push can claim to take over, so
+// the trail alone cannot tell another service from a forger.
+func (t Trail) ListUnproven() []string {
+	chains := newVerifier(t).chains
+	hasOneSigner := func(cluster string) bool { return len(describeSigners(chains[cluster])) == 0 }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(chains)), hasOneSigner)
+}
+
 func (t Trail) lacksCommit(record hashedRecord) bool {
 	return t.HasCommit != nil && record.Commit != "" && !t.HasCommit(record.Commit)
 }
@@ -109,7 +117,7 @@ func describeSigners(chain []hashedRecord) []string {
 
 	var sentences []string
 	for _, key := range keys[1:] {
-		sentences = append(sentences, fmt.Sprintf("another service, with the key %.12s, wrote %s", key, nameRecords(byKey[key])))
+		sentences = append(sentences, fmt.Sprintf("another service or a forger, with the key %.12s, wrote %s", key, nameRecords(byKey[key])))
 	}
 	return sentences
 }
