@@ -147,7 +147,7 @@ var (
 
 // The code AuditLogNotPushed, and its message.
 var (
-	CodeAuditLogNotPushed = defineCode("AuditLogNotPushed", "The audit log cannot be pushed. Allow the service to push its notes.")
+	CodeAuditLogNotPushed = defineCode("AuditLogNotPushed", "The audit log cannot be pushed. Restore the service's access to its notes.")
 
 	AuditLogNotPushed = CodeAuditLogNotPushed.define("AuditLogNotPushed", message{
 		actor:  Operator,
@@ -155,6 +155,13 @@ var (
 		remedy: "allow the service to push refs/notes/quorate",
 		explanation: "The records are kept in the state store, and the push is retried at every poll. Rollouts continue. After 1,000 " +
 			"records, the oldest are dropped.",
+	})
+
+	AuditLogUnreachable = CodeAuditLogNotPushed.define("AuditLogUnreachable", message{
+		actor:       Operator,
+		text:        "the audit log cannot be pushed ({records} waiting): {why}",
+		remedy:      "restore access to the Git host; the service continues by itself",
+		explanation: "The Git host does not answer. The records are kept in the state store.",
 	})
 )
 

@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -116,10 +117,19 @@ func (r *repository) newAuditRecorder() audit.Recorder {
 
 // reportAuditPush shows in the UI, the API and the metrics how the last push of the audit log ended.
 func (r *repository) reportAuditPush(pending int, err error) {
-	var failure condition.Condition
-	if err != nil {
-		failure = condition.Of(condition.AuditLogNotPushed, "records", printable.Count(pending, "record"), "why", err)
-	}
 	r.service.metrics.SetUnpushedAuditRecords(pending)
-	r.service.board.SetAuditFailure(failure)
+	r.service.board.SetAuditFailure(describePushFailure(pending, err))
+}
+
+// describePushFailure returns why the audit log was not pushed, or the zero condition if err is nil.
+func describePushFailure(pending int, err error) condition.Condition {
+	if err == nil {
+		return condition.Condition{}
+	}
+
+	records := printable.Count(pending, "record")
+	if errors.Is(err, gitrepo.ErrUnreachable) {
+		return condition.Of(condition.AuditLogUnreachable, "records", records, "why", err)
+	}
+	return condition.Of(condition.AuditLogNotPushed, "records", records, "why", err)
 }

@@ -3,6 +3,7 @@ package sync
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -215,5 +217,20 @@ func TestNothingStartsInAServiceThatWritesNoAuditLog(t *testing.T) {
 
 	if !errors.Is(err, errNotLeader) {
 		t.Errorf("RecordStart() = %v, want %v", err, errNotLeader)
+	}
+}
+
+func TestTheRemedyForAFailedPushFitsItsCause(t *testing.T) {
+	for name, tc := range map[string]struct {
+		err  error
+		want condition.MessageID
+	}{
+		"the push succeeds":        {},
+		"a hook declines the push": {err: errors.New("pre-receive hook declined"), want: condition.AuditLogNotPushed},
+		"the host does not answer": {err: fmt.Errorf("write notes: %w", gitrepo.ErrUnreachable), want: condition.AuditLogUnreachable},
+	} {
+		if got := describePushFailure(1, tc.err).MessageID; got != tc.want {
+			t.Errorf("%s: message = %q, want %q", name, got, tc.want)
+		}
 	}
 }
