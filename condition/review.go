@@ -85,10 +85,10 @@ var (
 
 	ApprovalOutdated = CodeApprovalsMissing.define("ApprovalOutdated", message{
 		actor:  Reviewer,
-		text:   "{reviewers} approved before the plan showed {subject}",
+		text:   "{reviewers} approved an earlier plan, which does not count for {subject}",
 		remedy: "read the plan, and approve again",
 		explanation: "An approval counts only for what the plan comment showed when it was given. The plan changes with the base branch " +
-			"and with AWS.",
+			"and with AWS, and a reopened pull request gets a new one.",
 	})
 
 	QueuedPlanNotApproved = CodeApprovalsMissing.define("QueuedPlanNotApproved", message{

@@ -100,7 +100,7 @@ func (lab *approvalLab) expect(commit, want string) {
 const (
 	statusUnapproved = "needs one approval, and has 0"
 	statusApproved   = "approved by ada"
-	statusOutdated   = "pending: ada approved before the plan showed a destructive change in prod"
+	statusOutdated   = "pending: ada approved an earlier plan, which does not count for a destructive change in prod"
 )
 
 func TestAnApprovalIsOfAPlan(t *testing.T) {

@@ -94,7 +94,7 @@ environments:
 			proposal:  inProd(diff.RiskDestructive, diff.RiskQuorum),
 			approved:  new(inProd(diff.RiskDestructive)),
 			approvers: owners,
-			want:      "Ann.Lee, dora approved before the plan showed a quorum-affecting change in prod",
+			want:      "Ann.Lee, dora approved an earlier plan, which does not count for a quorum-affecting change in prod",
 		},
 		"a new risk that no rule names": {
 			proposal:  inProd(diff.RiskRolling, diff.RiskInPlace),
@@ -105,13 +105,13 @@ environments:
 			proposal:  change("other", "prod/other.yaml", diff.RiskRolling),
 			approved:  new(inProd(diff.RiskRolling)),
 			approvers: "bob",
-			want:      "bob approved before",
+			want:      "bob approved an earlier plan",
 		},
 		"one more deletion": {
 			proposal:  deletion("batch", "web"),
 			approved:  new(deletion("batch")),
 			approvers: owners,
-			want:      "approved before the plan showed a destructive change in prod",
+			want:      "approved an earlier plan, which does not count for a destructive change in prod",
 		},
 		"one deletion fewer": {
 			proposal:  deletion("batch"),
