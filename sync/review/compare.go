@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -150,6 +151,21 @@ func (impact *pullImpact) addRemovedClusters(branch, merged map[string]manifests
 			}
 		}
 	}
+}
+
+// refuseUnreadable turns a removal into a problem if the cluster's manifest is still there, for example as a symbolic link.
+func (impact *pullImpact) refuseUnreadable(unreadable []gitrepo.UnreadablePath) {
+	for _, file := range unreadable {
+		i := slices.IndexFunc(impact.changes, func(c change) bool { return c.removed && c.want.File == file.Path })
+		if i < 0 {
+			continue
+		}
+
+		impact.problems = append(impact.problems, desired.Problem{File: file.Path, Severity: desired.Error, Message: file.Reason})
+		impact.invalidClusters = append(impact.invalidClusters, impact.changes[i].name)
+		impact.changes = slices.Delete(impact.changes, i, i+1)
+	}
+	impact.sortAndDeduplicate()
 }
 
 // addProblems adds the problems of one folder or file of manifests, and notes whether kops has yet to be run on it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -103,6 +104,14 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	}
 
 	impact := compareUnits(branch, merged)
+	if slices.ContainsFunc(impact.changes, func(c change) bool { return c.removed }) {
+		listing, err := l.cfg.Repository.Units(result.Commit, l.manifests.Path)
+		if err != nil && !errors.Is(err, gitrepo.ErrPathMissing) {
+			return pullImpact{}, err
+		}
+		impact.refuseUnreadable(listing.Refused)
+	}
+
 	impact.alreadyMerged = result.AlreadyMerged
 	impact.addPeers(book.baseRules)
 	impact.markTrustedStores(l.stateStore(pr.BaseCommit))
