@@ -54,6 +54,7 @@ func TestGitAuthDefaultsToTheHostToken(t *testing.T) {
 		"another address":    {repositoryAt("https://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token, URL: "https://web.example.com"}), ""},
 		"ssh":                {repositoryAt("git@github.com:a/b", host.Config{TokenFile: token}), ""},
 		"plain http":         {repositoryAt("http://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token}), ""},
+		"http to localhost":  {repositoryAt("http://localhost:3000/a/b", host.Config{Kind: host.Gitea, TokenFile: token}), ":host-token"},
 		"no credential":      {repositoryAt("https://github.com/a/b", host.Config{}), ""},
 		"a token of its own": {RepositoryConfig{Git: repositoryAt("https://github.com/a/b", host.Config{}).Git, TokenFile: other, Host: host.Config{TokenFile: token}}, ":git-token"},
 	} {

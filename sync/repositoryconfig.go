@@ -3,6 +3,7 @@ package sync
 import (
 	"cmp"
 	"context"
+	"net/url"
 	"strings"
 
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -37,7 +38,7 @@ func configureGitAuth(r *RepositoryConfig) error {
 			token, err := host.ReadSecret(r.TokenFile)
 			return "", token, err
 		}
-	case auth.Token == "" && strings.HasPrefix(strings.ToLower(r.Git.URL), "https://"):
+	case auth.Token == "" && acceptsToken(r.Git.URL):
 		cfg := r.Host
 		cfg.Repository = r.Git.URL
 		login, err := host.GitLogin(cfg)
@@ -48,4 +49,15 @@ func configureGitAuth(r *RepositoryConfig) error {
 		auth.DropCredentials = login.Drop
 	}
 	return nil
+}
+
+// acceptsToken reports whether Git sends a token to a URL. That is so for HTTPS, and for HTTP to localhost.
+func acceptsToken(repository string) bool {
+	address, err := url.Parse(repository)
+	if err != nil || !strings.HasPrefix(address.Scheme, "http") {
+		return false
+	}
+
+	_, err = host.RequireHTTPS(address)
+	return err == nil
 }
