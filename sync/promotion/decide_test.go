@@ -3,6 +3,7 @@ package promotion
 import (
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,7 +39,8 @@ func (c *company) publishHead() {
 
 	var clusters []Cluster
 	for name, digest := range c.digests {
-		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest})
+		unsized := strings.ReplaceAll(digest, scaled, "")
+		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest, UnsizedDigest: unsized})
 	}
 	c.SetHead(gitrepo.Commit{}, book, clusters)
 }
@@ -72,6 +74,16 @@ func commit(name string) event {
 	}
 }
 
+// scaled is what a commit that only scales workers adds to a digest.
+const scaled = "*"
+
+func scales(name string) event {
+	return func(c *company) {
+		c.digests[name] += scaled
+		c.publishHead()
+	}
+}
+
 func prodBegins(c *company) {
 	commit(prod)(c)
 	c.begin(prod, rules.QuorumSlot)
@@ -79,6 +91,12 @@ func prodBegins(c *company) {
 
 func rolls(name string) event {
 	return func(c *company) { c.begin(name, rules.OrdinarySlot) }
+}
+
+// revertsAlone asks for a revert that goes ahead of the cluster's other changes.
+func (c *company) revertsAlone(name string, slot rules.Slot) condition.Condition {
+	request := Request{Cluster: name, Digest: c.digests[name], NeededSlot: slot, Overridden: true, Reverts: true, Partial: true}
+	return c.Decide(request).Reason
 }
 
 func isForecast(name string) event {
@@ -107,6 +125,8 @@ func halts(name string) event {
 
 func pauses(name string) event { return reports(name, Outcome{Paused: true, Obstacle: "paused"}) }
 
+func freezes(name string) event { return reports(name, Outcome{Obstacle: "frozen until Monday"}) }
+
 func works(name string) event { return reports(name, Outcome{AtWork: true}) }
 
 func waits(name string) event {
@@ -115,6 +135,22 @@ func waits(name string) event {
 
 func finishesNode(name string) event {
 	return reports(name, Outcome{Begun: true, NeededSlot: rules.QuorumSlot, WaitsForOthers: true, AtWork: true})
+}
+
+// playEvents returns a company that was at rest, after the events.
+func playEvents(t *testing.T, events []event) *company {
+	c := &company{t: t, digests: map[string]string{staging: "1", prod: "1", peer: "1"}}
+	loseRecord(c)
+	for cluster := range c.digests {
+		rests(cluster)(c)
+	}
+	time.Sleep(time.Hour) // the soak, on the fake clock
+
+	for _, play := range events {
+		play(c)
+		time.Sleep(time.Minute)
+	}
+	return c
 }
 
 func TestWhichClusterGoesNext(t *testing.T) {
@@ -141,6 +177,20 @@ func TestWhichClusterGoesNext(t *testing.T) {
 		},
 		"a later commit for prod does not inherit it": {
 			events:   []event{prodBegins, commit(staging), commit(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"scaling the workers keeps the admission": {
+			events: []event{prodBegins, commit(staging), scales(prod), works(prod)},
+			asks:   prod,
+		},
+		"scaling the workers admits no other content": {
+			events:   []event{prodBegins, commit(staging), commit(prod), scales(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"a cluster at rest gets a new size after staging": {
+			events:   []event{scales(staging), scales(prod)},
 			asks:     prod,
 			wantWait: condition.EarlierLacksChange,
 		},
@@ -178,10 +228,29 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			asks:     staging,
 			wantWait: condition.ClustersStuck,
 		},
-		"a slot that a paused change holds is not called work in progress": {
+		"a slot that a paused change holds needs a person": {
 			events:   []event{prodBegins, pauses(prod), commit(staging)},
 			asks:     staging,
+			wantWait: condition.OtherPaused,
+		},
+		"a slot that a frozen change holds becomes free by itself": {
+			events:   []event{prodBegins, freezes(prod), commit(staging)},
+			asks:     staging,
 			wantWait: condition.ClusterInterrupted,
+		},
+		"staging that is paused without the change needs a person": {
+			events:   []event{commit(staging), commit(prod), pauses(staging)},
+			asks:     prod,
+			wantWait: condition.OtherPaused,
+		},
+		"staging that is resumed needs no person": {
+			events:   []event{commit(staging), commit(prod), pauses(staging), rolls(staging), works(staging)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"staging that is paused with the change stops no one": {
+			events: []event{reports(staging, Outcome{Done: true, Applied: true, Paused: true}), commit(prod)},
+			asks:   prod,
 		},
 		"pausing a halted cluster does not let the change spread": {
 			events:   []event{prodBegins, halts(prod), pauses(prod), commit(peer)},
@@ -196,7 +265,7 @@ func TestWhichClusterGoesNext(t *testing.T) {
 		"a commit for a paused cluster does not free its slot": {
 			events:   []event{prodBegins, commit(prod), pauses(prod), commit(peer)},
 			asks:     peer,
-			wantWait: condition.ClusterInterrupted,
+			wantWait: condition.OtherPaused,
 		},
 		"a commit for a paused cluster inherits no admission": {
 			events:   []event{prodBegins, commit(staging), commit(prod), pauses(prod)},
@@ -279,20 +348,46 @@ func TestWhichClusterGoesNext(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := &company{t: t, digests: map[string]string{staging: "1", prod: "1", peer: "1"}}
-				loseRecord(c)
-				for cluster := range c.digests {
-					rests(cluster)(c)
-				}
-				time.Sleep(time.Hour) // the soak, on the fake clock
-
-				for _, play := range tc.events {
-					play(c)
-					time.Sleep(time.Minute)
-				}
-
+				c := playEvents(t, tc.events)
 				if got := c.ask(tc.asks, rules.QuorumSlot); got.MessageID != tc.wantWait {
 					t.Errorf("%s waits for %q (%s), want %q", tc.asks, got.MessageID, got, tc.wantWait)
+				}
+			})
+		})
+	}
+}
+
+func TestARevertWaitsOnlyForClustersAtWork(t *testing.T) {
+	for name, tc := range map[string]struct {
+		holder   event
+		slot     rules.Slot
+		wantWait condition.MessageID
+	}{
+		"it passes a halted cluster": {holder: halts(prod), slot: rules.OrdinarySlot},
+		"it passes a paused cluster": {holder: pauses(prod), slot: rules.OrdinarySlot},
+		"it passes a frozen cluster": {holder: freezes(prod), slot: rules.OrdinarySlot},
+		"it waits for a cluster that is at work": {
+			holder:   works(prod),
+			slot:     rules.OrdinarySlot,
+			wantWait: condition.ClustersAtWork,
+		},
+		"quorumAtOnce still counts a halted cluster": {
+			holder:   halts(prod),
+			slot:     rules.QuorumSlot,
+			wantWait: condition.ClustersStuck,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := playEvents(t, []event{prodBegins, tc.holder, commit(peer)})
+
+				if got := c.revertsAlone(peer, tc.slot); got.MessageID != tc.wantWait {
+					t.Errorf("the revert waits for %q (%s), want %q", got.MessageID, got, tc.wantWait)
+				}
+
+				rest := Request{Cluster: peer, Digest: c.digests[peer], NeededSlot: rules.OrdinarySlot, Overridden: true}
+				if c.Decide(rest).Answer == rules.Proceed {
+					t.Error("the other changes have passed atOnce with the revert")
 				}
 			})
 		})

@@ -17,6 +17,8 @@ type Request struct {
 	NeededSlot Slot
 	// Overridden is true if the change need not wait for a window, a freeze or the order of environments.
 	Overridden bool
+	// Reverts is true if the change only undoes an unfinished rollout.
+	Reverts bool
 
 	// Others are the other clusters of the repository.
 	Others []ClusterState
@@ -61,6 +63,8 @@ type ClusterState struct {
 	NeedsPerson bool
 	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
 	Obstacle string
+	// Paused is true if that obstacle is only a pause.
+	Paused bool
 	// Failed is true if the last change that has begun could not finish. Unlike NeedsPerson, it outlasts a pause and commits that
 	// do not begin.
 	Failed bool
