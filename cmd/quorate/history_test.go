@@ -43,12 +43,12 @@ func newAuditedRepository(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	runAsEve(t, dir, `git init -q --bare -b main; git update-ref HEAD $(git commit-tree -m Add $(git mktree))`)
-	addAuditRecords(t, dir)
+	addAuditRecords(t, dir, filepath.Join(t.TempDir(), "audit.json"))
 	return dir
 }
 
-// addAuditRecords adds two records of small.example.com to a repository, as a service with a new key.
-func addAuditRecords(t *testing.T, dir string) {
+// addAuditRecords adds two records of small.example.com to a repository, as the service that keeps its key in stateFile.
+func addAuditRecords(t *testing.T, dir, stateFile string) {
 	t.Helper()
 	commit := runAsEve(t, dir, "git rev-parse HEAD")
 	repo, err := gitrepo.Open(gitrepo.Config{URL: dir, Dir: t.TempDir()})
@@ -56,9 +56,9 @@ func addAuditRecords(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	log, err := audit.Open(audit.Config{
-		State:    statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")),
+		State:    statetest.Document(t, stateFile),
 		Holder:   "host/1",
-		OnReport: func(report audit.Record) { t.Error(report.Reason) },
+		OnReport: func(report audit.Record) { t.Log(report.Reason) },
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return repo.WriteNotes(ctx, audit.Ref, func(notes *gitrepo.Notes) error { return change(notes) })
 		},
@@ -78,7 +78,10 @@ func addAuditRecords(t *testing.T, dir string) {
 func TestHistoryVerifyDoesNotVouchForASecondKey(t *testing.T) {
 	t.Parallel()
 	origin := newAuditedRepository(t)
-	addAuditRecords(t, origin)
+	service := filepath.Join(t.TempDir(), "audit.json")
+	addAuditRecords(t, origin, service)
+	addAuditRecords(t, origin, filepath.Join(t.TempDir(), "forger.json"))
+	addAuditRecords(t, origin, service)
 
 	out, err := executeLine(t, "history --verify --repo "+origin)
 	if !errors.Is(err, exitError(exitUnproven)) {

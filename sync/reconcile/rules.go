@@ -62,7 +62,7 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 	if verdict.Overridable {
 		verdict.Reason.Override = planned.Confirmations.Add(override).Value
 	}
-	if len(result.growth) > 0 {
+	if len(result.growth) > 0 && planned.Plan.AddsCapacity() {
 		// An author who only needs the workers must not think that they need the ID.
 		verdict.Reason = verdict.Reason.Suffix("; workers scale now, without waiting")
 	}

@@ -11,6 +11,9 @@ import (
 // Tampered is the result of a record in which a service reports that the log was tampered with.
 const Tampered Result = "tampered"
 
+// triggerInspection is the [Record.Trigger] of a service's reports about the log itself.
+const triggerInspection = "inspection"
+
 // An inspection compares one cluster's records with what this service remembers of them.
 type inspection struct {
 	// own is the key of this service.
@@ -109,6 +112,7 @@ func (in *inspection) report(result Result, format string, args ...any) {
 		ID:          sha256Hex([]byte(text)),
 		Cluster:     in.head.Link.Cluster,
 		Commit:      in.head.Commit,
+		Trigger:     triggerInspection,
 		Result:      result,
 		Reason:      text,
 		Maintenance: true,

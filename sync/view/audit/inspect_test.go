@@ -233,6 +233,9 @@ func TestAKeyThatTakesOverIsUnprovenAndNoFinding(t *testing.T) {
 		"a restarted service keeps its key": {
 			play: func(s *notesFixture) { s.service = s.open(s.stateFile) },
 		},
+		"the cluster moves to another shard": {
+			play: func(s *notesFixture) { s.service = s.openAnother() },
+		},
 		"another key writes while the service runs": {
 			play:         func(s *notesFixture) { s.change(s.openAnother()) },
 			wantUnproven: []string{"ha"},

@@ -85,12 +85,18 @@ func (t Trail) Caveats() []string {
 	return caveats
 }
 
-// ListUnproven returns the clusters whose records another key has continued, sorted. Any user who can push can claim to take over, so
-// the trail alone cannot tell another service from a forger.
-func (t Trail) ListUnproven() []string {
-	chains := newVerifier(t).chains
-	hasOneSigner := func(cluster string) bool { return len(describeSigners(chains[cluster])) == 0 }
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(chains)), hasOneSigner)
+// ListUnproven returns the clusters whose service has reported records of another key, sorted. That key is a forger's, or the move
+// to another shard has overlapped. A key that takes over without such a report is only a caveat.
+func (t Trail) ListUnproven() (clusters []string) {
+	isReport := func(record hashedRecord) bool { return record.Trigger == triggerInspection && record.Result == Noticed }
+	for cluster, chain := range newVerifier(t).chains {
+		if slices.ContainsFunc(chain, isReport) {
+			clusters = append(clusters, cluster)
+		}
+	}
+
+	slices.Sort(clusters)
+	return clusters
 }
 
 func (t Trail) lacksCommit(record hashedRecord) bool {
