@@ -173,6 +173,12 @@ var (
 		explanation: "Clusters are reconciled a few at a time.",
 	})
 
+	ChangesToVerify = CodeLeftToNext.define("ChangesToVerify", message{
+		actor:       Service,
+		text:        "changes were applied, and the next reconcile verifies them",
+		explanation: "A cluster is Synced only after a reconcile has found nothing left to change.",
+	})
+
 	ChangesToCome = CodeLeftToNext.define("ChangesToCome", message{
 		actor:       Service,
 		text:        "{changes}; the service has not planned that yet",

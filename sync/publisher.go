@@ -220,6 +220,7 @@ func (p *publisher) setVerdict(ctx context.Context, verdict headVerdict) {
 func (p *publisher) setReviewHealth(ctx context.Context, problem condition.Condition) {
 	s := p.repo.service
 	s.metrics.SetReviewsFailing(problem.IsSet())
+	s.board.SetReviewFailure(problem)
 
 	current := status.OfReviews(problem)
 	for _, event := range s.notifier.Observe(current) {

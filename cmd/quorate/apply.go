@@ -14,7 +14,7 @@ func applyCommand() *cobra.Command {
 	var selected selection
 	var opts applyOptions
 	cmd := &cobra.Command{
-		Use:   "apply [PATH…]",
+		Use:   "apply [CLUSTER] [PATH…]",
 		Short: "Apply manifests to AWS, and wait until the clusters are ready",
 		Example: `  quorate apply clusters/ha.example.com
   quorate apply clusters --cluster ha.example.com --yes`,

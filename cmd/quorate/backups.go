@@ -24,7 +24,7 @@ type backupsOptions struct {
 func backupsCommand() *cobra.Command {
 	var opts backupsOptions
 	cmd := &cobra.Command{
-		Use:     "backups [PATH…]",
+		Use:     "backups [CLUSTER] [PATH…]",
 		Short:   "List etcd backups and volume snapshots, and verify backups",
 		Example: "  quorate backups clusters --cluster ha.example.com --verify",
 		Long: `List etcd-manager's backups and the EBS snapshots of the etcd volumes, newest

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -21,9 +22,9 @@ import (
 func checkCommand() *cobra.Command {
 	var opts checkOptions
 	cmd := &cobra.Command{
-		Use:     "check [PATH…]",
+		Use:     "check [CLUSTER] [PATH…]",
 		Short:   "Show what is wrong with a cluster, what is running, and who must act",
-		Example: "  quorate check clusters --cluster ha.example.com --wait 10m",
+		Example: "  quorate check ha.example.com --wait 10m",
 		Long: `Show a cluster's status: the operation that is running or queued, its health and
 its sync, each problem with who must act and the next step. Nothing is changed.
 
@@ -31,19 +32,19 @@ Below that, show the details: instances, nodes, system pods, DNS names, etcd
 members, volumes, load balancer targets, launch template versions, failed
 launches, drains, version skew, backups and certificates. Each result is ok,
 warning, failure or unknown, and comes with a remedy. These checks need AWS, so
---server leaves them out. They do not affect the exit code.
+--server leaves them out.
 
 The output has at most 25 lines: the root cause with the next command, and the
-worst problem of each check. --output wide shows every result, and what the loss
-of each zone would cost.
+worst problems. --output wide shows every result, and what the loss of each zone
+would cost.
 
-The exit code follows from the cluster's health, with and without --server. It
-is 0 if the cluster is Healthy and no node is starting or being replaced, or if
-it is stopped on purpose. It is 1 otherwise, and 2 if the command line or a
-manifest is invalid. With --wait, it retries until the exit code would be 0.
+The exit code is 0 if no check has a failure, and the cluster is either Healthy
+with no node starting or being replaced, or stopped on purpose. It is 1
+otherwise, and 2 if a manifest is invalid or there is no such cluster. With
+--wait, it retries until the exit code would be 0.
 
 If the manifests are missing or invalid, the last accepted settings are used:
-quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
+quorate check CLUSTER --state-store s3://BUCKET needs no manifest.`,
 	}
 
 	flags := cmd.Flags()
@@ -60,7 +61,7 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		opts.deadline = time.Now().Add(opts.wait)
 		if opts.service.url != "" {
-			return opts.checkThroughService(cmd, args)
+			return opts.checkThroughService(cmd)
 		}
 		return checkLocally(cmd, args)
 	}
@@ -104,10 +105,8 @@ func (o *checkOptions) checkCluster(ctx context.Context, cmd *cobra.Command, clu
 }
 
 // checkThroughService asks the service at --server about the selected clusters.
-func (o *checkOptions) checkThroughService(cmd *cobra.Command, args []string) error {
-	if err := o.service.selectCluster(cmd, args, o.name); err != nil {
-		return err
-	}
+func (o *checkOptions) checkThroughService(cmd *cobra.Command) error {
+	o.service.cluster = cmp.Or(o.name, o.named)
 
 	var head web.Head
 	err := o.check(cmd.Context(), cmd, func(ctx context.Context) ([]findings.Report, error) {
@@ -136,7 +135,7 @@ func (o *checkOptions) checkThroughService(cmd *cobra.Command, args []string) er
 	}
 
 	// As without --server, invalid manifests count unless --cluster selects a cluster that can be checked.
-	if len(head.Problems) > 0 && o.name == "" {
+	if len(head.Problems) > 0 && o.service.cluster == "" {
 		return errProblems
 	}
 	return nil

@@ -32,13 +32,13 @@ func (o *clusterOptions) addHealthFlags(cmd *cobra.Command) {
 	o.healthAccess = o.access
 }
 
-// usageExitAnnotation marks the commands whose exit code 1 means that a cluster has a problem. They exit with [exitUsage] if the
-// command line or a manifest is invalid.
-const usageExitAnnotation = "usage-exit"
+// invalidExitAnnotation marks the commands whose exit code 1 means that a cluster has a problem. They exit with [exitInvalid] if
+// a manifest is invalid.
+const invalidExitAnnotation = "invalid-exit"
 
-// runForEachCluster makes cmd call run for each selected cluster, and marks cmd with [usageExitAnnotation].
+// runForEachCluster makes cmd call run for each selected cluster, and marks cmd with [invalidExitAnnotation].
 func (o *clusterOptions) runForEachCluster(cmd *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
-	cmd.Annotations = map[string]string{usageExitAnnotation: "true"}
+	cmd.Annotations = map[string]string{invalidExitAnnotation: "true"}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return o.forEachCluster(cmd.Context(), cmd, func(cluster desired.Cluster, _ []desired.Problem) error {
 			return run(cmd.Context(), cmd, cluster)
@@ -54,7 +54,7 @@ type storeEditFunc func(cmd *cobra.Command, choice string, cluster desired.Clust
 // edit. Call it after addClusterFlags.
 func (o *clusterOptions) configureStoreEdit(cmd *cobra.Command, choices []string, edit storeEditFunc) {
 	parsePaths := cmd.Args
-	cmd.Use += " " + strings.Join(choices, "|") + " [PATH…]"
+	cmd.Use += " " + strings.Join(choices, "|") + " [CLUSTER] [PATH…]"
 	cmd.ValidArgs = choices
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || !slices.Contains(choices, args[0]) {

@@ -24,7 +24,7 @@ import (
 func doctorCommand() *cobra.Command {
 	var opts doctorOptions
 	cmd := &cobra.Command{
-		Use:   "doctor [PATH…]",
+		Use:   "doctor [CLUSTER] [PATH…]",
 		Short: "Check that Quorate has the access that it needs to manage clusters",
 		Example: `  quorate doctor clusters --role-arn arn:aws:iam::123456789012:role/quorate
   quorate doctor clusters --plan-only
@@ -88,7 +88,7 @@ func (o *doctorOptions) readRepositoryByDefault(cmd *cobra.Command) {
 	diagnose := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
-		if len(args) > 0 || cmd.Flags().Changed("file") || o.repository.Git.URL == "" {
+		if o.hasPaths || o.repository.Git.URL == "" {
 			return diagnose(cmd, args)
 		}
 

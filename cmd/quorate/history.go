@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -54,13 +55,10 @@ docs/reference/audit-log.md lists what it can and cannot detect.`,
 				opts.cluster = args[0]
 			}
 
-			if !opts.verify {
-				return opts.printHistory(cmd.OutOrStdout())
+			if opts.verify {
+				return opts.verifyAuditLog(cmd.OutOrStdout())
 			}
-			if len(args) > 0 || opts.since != "" || opts.steps {
-				return errors.New("--verify checks the whole audit log; it takes no CLUSTER, --since or --steps")
-			}
-			return opts.verifyAuditLog(cmd.OutOrStdout())
+			return opts.printHistory(cmd.OutOrStdout())
 		},
 	}
 
@@ -71,6 +69,14 @@ docs/reference/audit-log.md lists what it can and cannot detect.`,
 	flags.BoolVar(&opts.steps, "steps", false, "also show the steps, with their AWS request IDs")
 	flags.BoolVar(&opts.verify, "verify", false, "check the audit log for tampering instead of showing it")
 	cli.AddOutputFlag(cmd, &opts.output, "text", "json")
+
+	cli.AddCheck(cmd, func() error {
+		if opts.verify && (flags.NArg() > 0 || opts.since != "" || opts.steps) {
+			return errors.New("--verify checks the whole audit log; it takes no CLUSTER, --since or --steps")
+		}
+		_, err := parseSince(opts.since, time.Now())
+		return err
+	})
 	return cmd
 }
 
@@ -133,7 +139,7 @@ func (o *historyOptions) readTrail() (audit.Trail, error) {
 	}
 
 	recorded := recordedClusters(trail)
-	if o.cluster == "" || slices.Contains(recorded, o.cluster) {
+	if o.cluster == "" || o.cluster == status.RepositoryName || slices.Contains(recorded, o.cluster) {
 		return trail, nil
 	}
 	if isFolder(o.cluster) {

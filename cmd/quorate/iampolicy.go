@@ -31,7 +31,7 @@ func iamPolicyCommand() *cobra.Command {
 	opts := iamPolicyOptions{selection: selection{renderOffline: true}}
 	var files *[]string
 	cmd := &cobra.Command{
-		Use:     "iam-policy --plan | --apply [PATH…]",
+		Use:     "iam-policy --plan | --apply [CLUSTER | PATH…]",
 		Short:   "Print the least-privilege IAM policy that Quorate needs",
 		Example: "  quorate iam-policy --apply clusters --account 123456789012 --dir policies",
 		Long: `Print, as JSON, the least-privilege IAM policy that Quorate needs to plan
@@ -45,13 +45,22 @@ the state store, or the one that --cluster and --region name.
 A managed policy is limited to 6,144 characters, so --apply produces several.
 They are printed one after another, or with --dir written to separate files.
 --output cloudformation prints a template of the whole role instead.`,
-		RunE: func(cmd *cobra.Command, paths []string) error {
-			opts.paths = append(paths, *files...)
+		Args: func(_ *cobra.Command, args []string) error {
+			opts.paths = append(args, *files...)
+			if len(args) == 1 && isClusterName(args[0]) && !isFolder(args[0]) {
+				opts.name = args[0]
+				opts.paths = []string{"."}
+				if len(*files) > 0 {
+					opts.paths = *files
+				}
+			}
+
 			if len(opts.paths) > 0 && opts.cluster != "" {
 				return errors.New("use either --cluster (if there is no manifest yet) or paths, not both")
 			}
-			return opts.run(cmd)
+			return nil
 		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return opts.run(cmd) },
 	}
 
 	files = addFileFlag(cmd)

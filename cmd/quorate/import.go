@@ -31,22 +31,27 @@ type importOptions struct {
 func importCommand() *cobra.Command {
 	opts := importOptions{}
 	cmd := &cobra.Command{
-		Use:     "import --state-store s3://BUCKET/PREFIX --cluster NAME",
+		Use:     "import CLUSTER --state-store s3://BUCKET/PREFIX",
 		Short:   "Export the manifests of an existing kops cluster",
-		Example: "  quorate import --state-store s3://state.example.com --cluster ha.example.com --dir clusters",
+		Example: "  quorate import ha.example.com --state-store s3://state.example.com --dir clusters",
 		Long: `Export the manifests of an existing cluster from its kops state store into a
 folder named after the cluster, without the defaults that kops fills in. Nothing
 in the state store or in AWS is changed, and keys and secrets are not read.
 
 Exits 1 if the manifests need a correction; the files are still written.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return opts.run(cmd.Context(), cmd) },
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				opts.name = args[0]
+			}
+			return opts.run(cmd.Context(), cmd)
+		},
 	}
 
 	flags := cmd.Flags()
 	flags.StringVar(&opts.store, "state-store", "",
 		"state store: s3://bucket/prefix, or a folder with a copy of one (default $KOPS_STATE_STORE)")
-	flags.StringVar(&opts.name, "cluster", "", "cluster to import (default $KOPS_CLUSTER_NAME; without either, list them)")
+	flags.StringVar(&opts.name, "cluster", "", "same as CLUSTER (default $KOPS_CLUSTER_NAME; without either, list them)")
 	flags.StringVar(&opts.dir, "dir", ".", "folder in which to create the cluster's folder")
 	flags.StringVar(&opts.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"),
 		"region in which to look up the bucket's location")

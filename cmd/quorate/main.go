@@ -21,15 +21,15 @@ const (
 	exitFailure = 1
 	// exitChanges means that a plan has changes, as with terraform plan -detailed-exitcode.
 	exitChanges = 2
-	// exitUsage means an invalid command line or manifest. Only the commands whose exit code 1 means that a cluster has a
-	// problem use it, such as check.
-	exitUsage = 2
+	// exitInvalid means that a manifest is invalid, or that there is no such cluster. Only the commands whose exit code 1 means
+	// that a cluster has a problem use it, such as check.
+	exitInvalid = 2
 )
 
 // errStopped is returned by a command that was interrupted after it may have changed something.
 var errStopped = errors.New("stopped; run the command again to continue")
 
-// A clusterError marks an error as caused by a cluster, and not by the command line or the manifests.
+// A clusterError marks an error as caused by a cluster, and not by the manifests.
 type clusterError struct{ error }
 
 func (e clusterError) Unwrap() error { return e.error }
@@ -71,8 +71,11 @@ func run(ctx context.Context, args []string) int {
 	}
 
 	_, isClusterError := errors.AsType[clusterError](err)
-	if !isClusterError && cmd.Annotations[usageExitAnnotation] != "" {
-		return exitUsage
+	switch {
+	case !cli.HasStarted(cmd):
+		return cli.ExitUsage
+	case !isClusterError && cmd.Annotations[invalidExitAnnotation] != "":
+		return exitInvalid
 	}
 	return int(code)
 }

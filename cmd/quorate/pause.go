@@ -5,21 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 const stateStoreHelp = `The state store comes from --state-store, or else from the cluster's manifest in
 the current folder or --file (which does not have to be valid), or else from
 stateStore in quorate.yaml or $KOPS_STATE_STORE. You need neither Git nor a
-running service.`
+running service.
+
+With --server, the service does it for you, and you need no access to AWS.
+$QUORATE_SERVER is ignored if you give --file or --state-store.`
+
+const pausedMessage = "%s is paused. No new change starts; a node that is being replaced is brought to a safe point.\n"
 
 func pauseCommand() *cobra.Command {
 	var target pauseTarget
@@ -44,13 +53,22 @@ to stop. The service records the pause in the audit log.
 		return nil
 	})
 
-	target.configureCommand(cmd, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+	ask := func(ctx context.Context, out io.Writer, cluster string) error {
+		if err := target.service.post(ctx, cluster, "pause", url.Values{"reason": {reason}}); err != nil {
+			return fmt.Errorf("%s may not be paused: %w; with --state-store, this command needs no service", cluster, err)
+		}
+
+		fmt.Fprintf(out, pausedMessage, cluster)
+		return nil
+	}
+
+	target.configureCommand(cmd, ask, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		previous, err := found.store.SetPause(ctx, state.Request{Reason: reason, By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may not be paused: %w", found.name, err)
 		}
 
-		fmt.Fprintf(out, "%s is paused. No new change starts; a node that is being replaced is brought to a safe point.\n", found.name)
+		fmt.Fprintf(out, pausedMessage, found.name)
 		if previous != nil {
 			fmt.Fprintf(out, "It was already paused: %s\n", previous)
 		}
@@ -78,7 +96,7 @@ need a commit.
 ` + stateStoreHelp,
 	}
 
-	target.configureCommand(cmd, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+	target.configureCommand(cmd, target.resumeThroughService, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		ended, err := found.store.Resume(ctx, state.Request{By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may still be paused: %w", found.name, err)
@@ -92,6 +110,45 @@ need a commit.
 		return reportRemainingBlockers(ctx, out, found)
 	})
 	return cmd
+}
+
+// resumeThroughService reads the status first, because the service updates it only with its next reconcile.
+func (t *pauseTarget) resumeThroughService(ctx context.Context, out io.Writer, name string) error {
+	var board serviceBoard
+	if err := t.service.getClusters(ctx, &board); err != nil {
+		return fmt.Errorf("%s is not resumed: %w", name, err)
+	}
+	i := slices.IndexFunc(board.Clusters, func(c web.Cluster) bool { return c.Name == name })
+	if i < 0 {
+		return fmt.Errorf("the service knows no cluster %s", name)
+	}
+	cluster := board.Clusters[i]
+
+	if err := t.service.post(ctx, name, "resume", nil); err != nil {
+		return fmt.Errorf("%s may still be paused: %w", name, err)
+	}
+
+	fmt.Fprintf(out, "%s is no longer paused by quorate pause or the UI.\n", name)
+	if cluster.Operation.Restore.Is(condition.RestoreWaits) {
+		fmt.Fprintln(out, "Warning: the manifests ask to restore etcd. That begins now if its confirmation is still valid.")
+	}
+	if cluster.Pause == nil && cluster.Sync == status.Paused {
+		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused; remove it from the manifest, and push that", name)
+	}
+	return explainHalt(name, cluster.Operation)
+}
+
+// explainHalt returns an error if a rollout has halted.
+func explainHalt(cluster string, operation status.Operation) error {
+	if !operation.Halted {
+		return nil
+	}
+
+	halt := operation.Halt
+	if operation.HaltedBy != "" {
+		halt = halt.Prefix(fmt.Sprintf("commit %.7s: ", operation.HaltedBy))
+	}
+	return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s", cluster, printable.Line(halt.WithRemedy()))
 }
 
 // reportRemainingBlockers is called after a resume. It warns of a requested restore that may now begin. It fails if a rollout
@@ -121,9 +178,7 @@ func reportRemainingBlockers(ctx context.Context, out io.Writer, cluster located
 	stored, _, err := state.Get[status.Stored](ctx, cluster.store, status.StoredFileName)
 	if err != nil {
 		fmt.Fprintf(out, "Warning: cannot tell whether a rollout of %s has halted: %v\n", cluster.name, explainAWSError(err))
-	} else if stored.Status.Operation.Halted {
-		return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s",
-			cluster.name, printable.Line(stored.Status.Operation.Halt.WithRemedy()))
+		return nil
 	}
-	return nil
+	return explainHalt(cluster.name, stored.Status.Operation)
 }

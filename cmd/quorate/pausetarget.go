@@ -24,6 +24,7 @@ type pauseTarget struct {
 	files              *[]string
 	stateStore, region string
 	access             access.Config
+	service            serviceClient
 }
 
 // A locatedCluster is a cluster whose state store was found.
@@ -38,8 +39,13 @@ type locatedCluster struct {
 	caller string
 }
 
-// configureCommand adds the shared flags and the CLUSTER argument to cmd. The command then locates the cluster and calls run.
-func (t *pauseTarget) configureCommand(cmd *cobra.Command, run func(context.Context, io.Writer, locatedCluster) error) {
+// configureCommand adds the shared flags and the CLUSTER argument to cmd. With --server, the command then calls ask. Otherwise it
+// locates the cluster and calls run.
+func (t *pauseTarget) configureCommand(
+	cmd *cobra.Command,
+	ask func(ctx context.Context, out io.Writer, cluster string) error,
+	run func(context.Context, io.Writer, locatedCluster) error,
+) {
 	flags := cmd.Flags()
 	t.files = flags.StringSliceP("file", "f", nil, "manifest or folder of manifests (default the current folder)")
 	flags.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; with it, no manifest is needed")
@@ -48,17 +54,14 @@ func (t *pauseTarget) configureCommand(cmd *cobra.Command, run func(context.Cont
 	flags.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
 	flags.StringVar(&t.access.ExternalID, "external-id", "", externalIDUsage)
 
-	cmd.Args = func(_ *cobra.Command, args []string) error {
-		if len(args) != 1 || !clusterNamePattern.MatchString(args[0]) {
-			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", cmd.Name())
-		}
-		return nil
-	}
-	cmd.ValidArgsFunction = func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-		return listClusterNames(cmd.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
-	}
+	t.service.addFlags(cmd)
+	takeClusterName(cmd)
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if t.service.url != "" {
+			return ask(cmd.Context(), cmd.OutOrStdout(), args[0])
+		}
+
 		found, err := t.locateCluster(cmd.Context(), args[0])
 		if err != nil {
 			return explainAWSError(err)
@@ -67,6 +70,19 @@ func (t *pauseTarget) configureCommand(cmd *cobra.Command, run func(context.Cont
 			return explainAWSError(err)
 		}
 		return nil
+	}
+}
+
+// takeClusterName makes the name of a cluster the only argument of cmd.
+func takeClusterName(cmd *cobra.Command) {
+	cmd.Args = func(_ *cobra.Command, args []string) error {
+		if len(args) != 1 || !clusterNamePattern.MatchString(args[0]) {
+			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", cmd.Name())
+		}
+		return nil
+	}
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		return listClusterNames(cmd.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 func planCommand() *cobra.Command {
 	var opts planOptions
 	cmd := &cobra.Command{
-		Use:   "plan [PATH…]",
+		Use:   "plan [CLUSTER] [PATH…]",
 		Short: "Compare manifests with AWS and print what would change, in order",
 		Example: `  quorate plan clusters/ha.example.com
   quorate plan clusters --cluster ha.example.com`,

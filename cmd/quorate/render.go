@@ -19,7 +19,7 @@ func renderCommand() *cobra.Command {
 	var resources bool
 	var output string
 	cmd := &cobra.Command{
-		Use:   "render [PATH…]",
+		Use:   "render [CLUSTER] [PATH…]",
 		Short: "Print manifests with their templates expanded, or their AWS resources",
 		Example: `  quorate render clusters/dev
   quorate render clusters --cluster dev.example.com

@@ -25,7 +25,7 @@ func restoreCommand() *cobra.Command {
 	var from string
 	opts := applyOptions{progressDeadline: restoreDeadline}
 	cmd := &cobra.Command{
-		Use:   "restore [PATH…] --from BACKUP|TIME",
+		Use:   "restore [CLUSTER] [PATH…] --from BACKUP|TIME",
 		Short: "Restore etcd from a backup without a commit",
 		Example: `  quorate restore clusters/ha.example.com --from 2026-11-21T22:00:00Z
   quorate restore clusters/ha.example.com --from 2026-11-21T21:52:07Z-000041 --confirm restore-3fa2b81c90de-tpb4k2`,

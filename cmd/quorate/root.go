@@ -28,7 +28,7 @@ without losing etcd quorum.`,
 		importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand())
 	addCommandGroup(root, "Run the service, and read its audit log:", runCommand(), historyCommand())
 	addCommandGroup(root, "Inspect clusters:", statusCommand(), checkCommand(), backupsCommand())
-	addCommandGroup(root, "Stop and continue changes:", pauseCommand(), resumeCommand())
+	addCommandGroup(root, "Stop and continue changes:", pauseCommand(), resumeCommand(), reconcileCommand())
 	addCommandGroup(root, "Recover from lost data:", restoreCommand())
 	addCommandGroup(root, "Edit keys and secrets:", secretCommand(), rotateCommand())
 	addCommandGroup(root, "Get started:", demoCommand(), simCommand(), iamPolicyCommand(), doctorCommand())

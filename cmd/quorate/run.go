@@ -119,7 +119,6 @@ func addServiceFlags(cmd *cobra.Command, cfg *sync.Config) {
 		f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule for drift checks")
 		f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
 		f.DurationVar(&cfg.Schedule.WaitInterval, "soon", 5*time.Second, "shortest interval between reconciles of a waiting cluster")
-		cobra.CheckErr(f.MarkHidden("soon")) // for tests, which cannot wait that long
 	})
 	addGroupedFlags(cmd, groupNotifications, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.NotifyFile, "notify-file", "",

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -26,6 +27,10 @@ import (
 type selection struct {
 	store, name string
 	paths       []string
+	// hasPaths is false if paths is only the default.
+	hasPaths bool
+	// named is the argument that has the form of a cluster's name. If a folder has that name, it is among the paths instead of in name.
+	named string
 	// head, if set, has the manifests in place of paths.
 	head *sync.Head
 	// renderOffline runs kops on every cluster without AWS, and adds its output to the cluster.
@@ -46,18 +51,43 @@ func (s *selection) addPathFlags(cmd *cobra.Command) {
 	files := addFileFlag(cmd)
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		s.paths = append(args, *files...)
-		if len(s.paths) == 0 {
+		s.hasPaths = len(s.paths) > 0
+		if !s.hasPaths {
 			s.paths = []string{"."}
 		}
 		return nil
 	}
 }
 
-// addFlags is addPathFlags plus --cluster.
+// addFlags is addPathFlags plus the name of a cluster, as the first argument or in --cluster.
 func (s *selection) addFlags(cmd *cobra.Command) {
 	s.addPathFlags(cmd)
-	cmd.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others")
+	cmd.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others; same as CLUSTER")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("cluster", completeClusterFlag))
+
+	parsePaths := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 || !isClusterName(args[0]) {
+			return parsePaths(cmd, args)
+		}
+
+		// quorate import names a folder after its cluster.
+		s.named = args[0]
+		if _, err := os.Stat(s.named); err == nil {
+			return parsePaths(cmd, args)
+		}
+
+		if s.name != "" && s.name != s.named {
+			return fmt.Errorf("there is no path %s, and --cluster names another cluster", s.named)
+		}
+		s.name = s.named
+		return parsePaths(cmd, args[1:])
+	}
+}
+
+// isClusterName reports whether an argument has the form of a cluster's name, and not that of a manifest's file.
+func isClusterName(arg string) bool {
+	return clusterNamePattern.MatchString(arg) && strings.Contains(arg, ".") && !gitrepo.IsYAML(arg)
 }
 
 // completeClusterFlag returns the names of the clusters under the paths that the command line has so far.

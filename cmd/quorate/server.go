@@ -8,19 +8,21 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/web"
 )
 
-// A serviceClient reads statuses from the API of a running service, for --server.
+// A serviceClient calls the API of a running service, for --server.
 type serviceClient struct {
 	url, tokenFile string
 	// cluster is the cluster to report. It is empty for all.
@@ -35,17 +37,24 @@ type serviceBoard struct {
 
 func (s *serviceClient) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&s.url, "server", "", "get the status from the service at this `URL`; needs no manifests or AWS access")
+	flags.StringVar(&s.url, "server", "", "`URL` of the service to ask; needs no manifests or AWS access (default $QUORATE_SERVER)")
 	flags.StringVar(&s.tokenFile, "token-file", "", "file with an OIDC ID token, if --server requires sign-in (default $QUORATE_TOKEN)")
+
+	// A command line that says where the cluster is stays local, so that it works while the service is down.
+	cli.AddCheck(cmd, func() error {
+		isLocal := flags.Changed("file") || flags.Changed("state-store") || hasPathArgument(flags.Args())
+		if s.url != "" && isLocal {
+			return errors.New("--server takes no PATH, --file or --state-store; name a cluster instead")
+		}
+		if !flags.Changed("server") && !isLocal {
+			s.url = os.Getenv("QUORATE_SERVER")
+		}
+		return nil
+	})
 }
 
-// selectCluster limits the client to the cluster from --cluster. It fails if paths are given, because --server reads no manifests.
-func (s *serviceClient) selectCluster(cmd *cobra.Command, args []string, cluster string) error {
-	if len(args) > 0 || cmd.Flags().Changed("file") {
-		return errors.New("--server takes no PATH; choose a cluster with --cluster")
-	}
-	s.cluster = cluster
-	return nil
+func hasPathArgument(args []string) bool {
+	return len(args) > 1 || (len(args) == 1 && !isClusterName(args[0]))
 }
 
 // fetchStatuses returns the service's statuses, the most urgent first. It prints the warnings and errors of the head commit
@@ -82,9 +91,9 @@ func (s *serviceClient) selectStatuses(board serviceBoard) ([]status.Status, err
 	return statuses, nil
 }
 
-// printHeadProblems prints the warning and the errors of the commit that the service applies.
+// printHeadProblems prints the warnings and the errors of the commit that the service applies.
 func printHeadProblems(w io.Writer, head web.Head) {
-	if warning := head.Warning; warning != nil {
+	for _, warning := range head.Warnings() {
 		fmt.Fprintln(w, printable.Line(fmt.Sprintf("warning: %s; %s [%s]", warning.Message, warning.Remedy, warning.Code)))
 	}
 	for _, problem := range head.Problems {
@@ -97,32 +106,23 @@ func (s *serviceClient) getBoard(ctx context.Context) (serviceBoard, error) {
 	var board serviceBoard
 	if err := s.getClusters(ctx, &board); err != nil {
 		return serviceBoard{}, fmt.Errorf(
-			"cannot get the status from --server: %w; without --server, this command observes the clusters itself", err)
+			"cannot get the status from --server: %w; with a PATH in its place, this command observes the clusters itself", err)
 	}
 	return board, nil
 }
 
 // getClusters decodes the response to GET /api/clusters.
 func (s *serviceClient) getClusters(ctx context.Context, into any) error {
-	request, err := s.newRequest(ctx, "/api/clusters")
+	request, err := s.newRequest(ctx, http.MethodGet, "/api/clusters", nil)
 	if err != nil {
 		return err
 	}
 
-	// Do not follow redirects, so that the token is sent only to this address.
-	client := &http.Client{
-		Timeout:       30 * time.Second,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	response, err := client.Do(request)
+	response, err := send(request, http.StatusOK)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
-
-	if response.StatusCode != http.StatusOK {
-		return explainResponse(response)
-	}
 
 	const maxResponseBytes = 64 << 20 // a fleet's statuses have a few megabytes
 	if err := json.NewDecoder(http.MaxBytesReader(nil, response.Body, maxResponseBytes)).Decode(into); err != nil {
@@ -131,9 +131,44 @@ func (s *serviceClient) getClusters(ctx context.Context, into any) error {
 	return nil
 }
 
-// newRequest returns a GET request with the user's token. It refuses to send a token or a password over an insecure connection.
-func (s *serviceClient) newRequest(ctx context.Context, path string) (*http.Request, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(s.url, "/")+path, nil)
+// post does what a button on the cluster's page does. The service checks that the user is an operator.
+func (s *serviceClient) post(ctx context.Context, cluster, action string, form url.Values) error {
+	request, err := s.newRequest(ctx, http.MethodPost, "/clusters/"+cluster+"/"+action, strings.NewReader(form.Encode()))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	request.Header.Set("Accept", "text/plain")
+
+	response, err := send(request, http.StatusNoContent)
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
+}
+
+// send returns the response to a request, if it has the wanted status code.
+func send(request *http.Request, wantCode int) (*http.Response, error) {
+	// Do not follow redirects, so that the token is sent only to this address.
+	client := &http.Client{
+		Timeout:       30 * time.Second,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+
+	if response.StatusCode != wantCode {
+		defer response.Body.Close()
+		return nil, explainResponse(response)
+	}
+	return response, nil
+}
+
+// newRequest returns a request with the user's token. It refuses to send a token or a password over an insecure connection.
+func (s *serviceClient) newRequest(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, method, strings.TrimRight(s.url, "/")+path, body)
 	if err != nil {
 		return nil, err
 	}

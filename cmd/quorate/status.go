@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fatih/color"
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/cli"
@@ -25,20 +28,28 @@ import (
 func statusCommand() *cobra.Command {
 	var opts statusOptions
 	cmd := &cobra.Command{
-		Use:   "status [PATH…]",
-		Short: "Show the health and sync of all clusters in one table",
-		Example: `  quorate status clusters
+		Use:   "status [CLUSTER] [PATH…]",
+		Short: "Show the health and sync of all clusters, or describe one",
+		Example: `  quorate status
+  quorate status ha.example.com
   quorate status clusters --wait 1h
   quorate status --server https://quorate.example.com --token-file token`,
 		Long: `Show each cluster's health and sync, with the age of the observation and the
-cause of any problem. Clusters that need attention come first. The data comes
-from AWS, etcd and Kubernetes, or with --server from a running service. Nothing
-is changed. For the remedy and all details, run quorate check.
+reason for any problem. Clusters that need attention come first. With CLUSTER,
+describe that one: each reason with who must act, the remedy and the details,
+and how many instances of each group are wanted, up to date and ready.
+
+The data comes from AWS, etcd and Kubernetes, or with --server from a running
+service. $QUORATE_SERVER is ignored if you give a PATH or --state-store. Nothing
+is changed.
 
 Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 --wait, also exits 1 if one is not Healthy, Synced and watched by a running
 service in time, and at once if one is Blocked or Paused. The lines below the
-table say what each change waits for, and name each cluster's service.`,
+table say what each change waits for, and name each cluster's service.
+
+With --server, run --wait in your clone. Elsewhere it cannot know that you have
+pushed a fix, and ends if the service has yet to see that.`,
 		RunE: opts.run,
 	}
 
@@ -62,15 +73,13 @@ type statusOptions struct {
 // then returns errProblems beside the statuses of the other clusters.
 type statusSource func(ctx context.Context, problems io.Writer) ([]status.Status, error)
 
-func (o *statusOptions) run(cmd *cobra.Command, args []string) error {
+func (o *statusOptions) run(cmd *cobra.Command, _ []string) error {
 	ctx := cmd.Context()
 
 	observe := o.observeStatuses
 	now := awsapi.Now
 	if o.service.url != "" {
-		if err := o.service.selectCluster(cmd, args, o.name); err != nil {
-			return err
-		}
+		o.service.cluster = cmp.Or(o.name, o.named)
 		observe = o.fetchStatuses
 		now = time.Now
 	}
@@ -87,7 +96,7 @@ func (o *statusOptions) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 
-	if err := writeStatuses(cmd.OutOrStdout(), o.output, all, now()); err != nil {
+	if err := o.writeStatuses(cmd, all, now()); err != nil {
 		return fmt.Errorf("print the statuses: %w", err)
 	}
 
@@ -98,12 +107,18 @@ func (o *statusOptions) run(cmd *cobra.Command, args []string) error {
 	return observeErr
 }
 
-func writeStatuses(w io.Writer, output string, all []status.Status, now time.Time) error {
-	if output == "json" {
+func (o *statusOptions) writeStatuses(cmd *cobra.Command, all []status.Status, now time.Time) error {
+	w := cmd.OutOrStdout()
+	if o.output == "json" {
 		return writeJSON(w, all)
 	}
 
-	if err := statustext.WriteTable(w, all, now); err != nil {
+	paint := func(state string) string { return colorize(cmd, stateColors[state], state) }
+	if len(all) == 1 && all[0].Name == o.named {
+		return statustext.WriteCluster(w, all[0], now, paint)
+	}
+
+	if err := statustext.WriteTable(w, all, now, paint); err != nil {
 		return err
 	}
 
@@ -112,6 +127,19 @@ func writeStatuses(w io.Writer, output string, all []status.Status, now time.Tim
 		return err
 	}
 	return statustext.WriteServices(w, all)
+}
+
+var stateColors = map[string]color.Attribute{
+	string(health.Healthy):     color.FgGreen,
+	string(health.Degraded):    color.FgYellow,
+	string(health.Down):        color.FgRed,
+	string(health.Unknown):     color.FgMagenta,
+	string(status.Synced):      color.FgGreen,
+	string(status.Progressing): color.FgCyan,
+	string(status.Waiting):     color.FgCyan,
+	string(status.Paused):      color.FgYellow,
+	string(status.Blocked):     color.FgRed,
+	string(status.Failed):      color.FgRed,
 }
 
 // isUnhealthy reports whether a cluster is unexpectedly not healthy, or cannot be observed for lack of credentials.
@@ -167,7 +195,7 @@ func (o *statusOptions) observeStatuses(ctx context.Context, problems io.Writer)
 	for i, cluster := range clusters {
 		observers.Go(func() error {
 			all[i] = o.withClone(inspector.Status(ctx, cluster), filepath.Dir(cluster.File))
-			all[i].Layout = status.Layout{}
+			all[i].Layout = all[i].OnlyCounts()
 			return nil
 		})
 	}
@@ -243,10 +271,10 @@ func describeUnready(s status.Status) string {
 }
 
 func describeStuck(s status.Status) string {
-	why := s.SyncReason()
-	text := fmt.Sprintf("The wait ends, because %s needs a person: %s", s.Name, why.Cause())
-	if remedy := why.Remedy(); remedy != "" {
-		text += "; next: " + remedy
+	why := s.Explain(s.SyncReason())
+	text := fmt.Sprintf("The wait ends, because %s needs a person: %s", s.Name, why.Reason)
+	if why.Remedy != "" {
+		text += "; next: " + why.Remedy
 	}
 	return printable.Line(text)
 }

@@ -71,10 +71,10 @@ func TestStatusQueriesRunningService(t *testing.T) {
 		token, args, want string
 		fails             bool
 	}{
-		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +Healthy +Paused +\d+s +operator +paused: sale\nedge .* 2/3 +Healthy +Progressing .*i-0b.*\ndev .* Healthy +Synced .*\n`, false},
+		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +Healthy +Paused +\d+s +operator +paused: sale\nedge .* 2/3 +Healthy +Progressing .*\n  .*i-0b.*\ndev .* Healthy +Synced .*\n`, false},
 		"health comes first":      {"hush", "/", `^CLUSTER +REGION +KUBERNETES +COMMIT +ETCD +HEALTH +SYNC +OBSERVED +WHO +WHY\n`, false},
-		"the whole cause":         {"hush", "/ --cluster lab", `operator +two instances in a row .* has stopped replacing them\n`, false},
-		"an outage":               {"hush", "/outage --cluster lab", ` Down +Blocked .* etcd main has lost quorum`, true},
+		"a long reason":           {"hush", "/ --cluster lab", `operator\n  two instances in a row .* i-0b\n`, false},
+		"an outage":               {"hush", "/outage --cluster lab", ` Down +Blocked .*\s+etcd main has lost quorum`, true},
 		"one cluster":             {"hush", "/ --cluster dev --wait 1h", `WHY\ndev `, false},
 		"not ready in time":       {"hush", "/ --wait 1ns", `shop is Healthy and Paused: paused: sale`, true},
 		"a person must act":       {"hush", "/ --cluster shop --wait 1h", `wait ends, because shop needs a person: paused: sale.*; next: run quorate resume`, true},
@@ -105,8 +105,8 @@ func TestCheckSaysWhoMustActAndHow(t *testing.T) {
 	t.Setenv("QUORATE_TOKEN", "hush")
 	for cluster, want := range map[string]string{
 		"dev":  `Health: +Healthy .*\nSync: +Synced\n`,
-		"shop": `Sync: +Paused\n  paused: sale.*\n    next: run quorate resume.*\n    who must act: operator`,
-		"lab":  `Sync: +Blocked\n  two instances in a row .*\n.*\n    who must act: operator`,
+		"shop": `Sync: +Paused\n  paused: sale.*\n    who must act: operator.*\n    next: run quorate resume`,
+		"lab":  `Sync: +Blocked\n  two instances in a row .*\n    who must act: operator.*\n    next: .*\n    details: .*has stopped replacing them`,
 	} {
 		out, err := executeLine(t, "check --server "+server.URL+" --cluster "+cluster)
 		if err != nil || !regexp.MustCompile(want).MatchString(out) {
@@ -129,8 +129,8 @@ func TestCheckWithServerHasTheDocumentedExitCodes(t *testing.T) {
 		"still down after the wait":        {"hush", "/outage --wait 1ns", exitFailure},
 		"the wait is not for the sync":     {"hush", "/ --cluster shop --wait 1h", exitOK},
 		"the service does not answer":      {"", "/", exitFailure},
-		"an unknown cluster":               {"hush", "/ --cluster prod", exitUsage},
-		"invalid manifests":                {"hush", "/broken", exitUsage},
+		"an unknown cluster":               {"hush", "/ --cluster prod", exitInvalid},
+		"invalid manifests":                {"hush", "/broken", exitInvalid},
 		"invalid manifests, and --cluster": {"hush", "/broken --cluster dev", exitOK},
 	} {
 		t.Setenv("QUORATE_TOKEN", c.token)

@@ -20,7 +20,7 @@ import (
 func upgradeCommand() *cobra.Command {
 	var opts upgradeOptions
 	cmd := &cobra.Command{
-		Use:   "upgrade [PATH…]",
+		Use:   "upgrade [CLUSTER] [PATH…]",
 		Short: "Update manifests to the Kubernetes patch release and images that kops recommends",
 		Example: `  quorate upgrade clusters/dev
   quorate upgrade clusters/dev --kubernetes-version 1.35`,

@@ -227,11 +227,10 @@ func markdownNotes(p Plan) string {
 		notes = append(notes, driftHeading+": "+codeSpan(sentence))
 	}
 
-	if all := append(p.listBlockers(), p.allWarnings()...); len(all) > maxRowLines {
-		for _, text := range all {
-			if !slices.Contains(notes, EscapeProse(text)) {
-				notes = append(notes, EscapeProse(text))
-			}
+	summary := Summarize(p)
+	for _, text := range append(p.listBlockers(), p.listOtherWarnings()...) {
+		if !summary.hasLine(text) && !slices.Contains(notes, EscapeProse(text)) {
+			notes = append(notes, EscapeProse(text))
 		}
 	}
 

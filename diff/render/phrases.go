@@ -262,7 +262,8 @@ func settingPhrases(settings []diff.Setting) []string {
 		case setting.Have == "":
 			list.add("set "+field, setting.Group, " to "+shortenValue(setting.Want))
 		default:
-			list.add("change "+field, setting.Group, " from "+shortenValue(setting.Have)+" to "+shortenValue(setting.Want))
+			have, want := shortenBoth(setting.Have, setting.Want)
+			list.add("change "+field, setting.Group, " from "+have+" to "+want)
 		}
 	}
 	return list.phrases()
@@ -279,3 +280,17 @@ func trimSharedWords(have, want string) (shortHave, shortWant string) {
 }
 
 func shortenValue(value string) string { return printable.Shorten(value, maxValueLength) }
+
+// shortenBoth shortens two values so that they still differ. ARNs, for example, differ only near their end.
+func shortenBoth(have, want string) (shortHave, shortWant string) {
+	if shortenValue(have) != shortenValue(want) {
+		return shortenValue(have), shortenValue(want)
+	}
+
+	shared := 0
+	for shared < min(len(have), len(want)) && have[shared] == want[shared] {
+		shared++
+	}
+	wordStart := strings.LastIndexAny(have[:shared], "/:-, ") + 1
+	return shortenValue("…" + have[wordStart:]), shortenValue("…" + want[wordStart:])
+}

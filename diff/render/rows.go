@@ -315,6 +315,12 @@ func (p Plan) listBlockers() []string {
 	}
 
 	for _, stage := range p.Rollout.Stages {
+		// The only member is always refused. Another blocker says how to allow the downtime.
+		hasOneVoter := len(stage.Margins) > 0 && stage.Margins[0].Voters == 1
+		if hasOneVoter && strings.HasPrefix(stage.Now, "refuse") {
+			continue
+		}
+
 		if stage.Now != "" && stage.Now != GateOpen {
 			lines = append(lines, "the control plane is not ready: "+stage.Now)
 		}

@@ -68,10 +68,24 @@ func Summarize(p Plan) Summary {
 	}
 	summary.Add("Drift", p.listDrift()...)
 	summary.Add("Confirm", p.listOpenRequests()...)
-
-	isBlocker := func(warning string) bool { return slices.Contains(blockers, warning) }
-	summary.Add("Warnings", slices.DeleteFunc(p.allWarnings(), isBlocker)...)
+	summary.Add("Warnings", p.listOtherWarnings()...)
 	return summary
+}
+
+// listOtherWarnings returns the warnings that are not also blockers.
+func (p Plan) listOtherWarnings() []string {
+	blockers := p.listBlockers()
+	return slices.DeleteFunc(p.allWarnings(), func(warning string) bool { return slices.Contains(blockers, warning) })
+}
+
+// IsBlocked reports whether the plan is refused, or would not finish if it started now.
+func (s Summary) IsBlocked() bool {
+	return slices.ContainsFunc(s.Rows, func(row Row) bool { return row.Label == "Blockers" || row.Label == "Refused" })
+}
+
+// hasLine reports whether a row shows the text.
+func (s Summary) hasLine(text string) bool {
+	return slices.ContainsFunc(s.Rows, func(row Row) bool { return slices.Contains(row.Lines, printable.Line(text)) })
 }
 
 // Add appends a row, without empty or duplicate lines. It truncates a long row, and adds nothing if no line remains.

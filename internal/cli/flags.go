@@ -33,6 +33,14 @@ func Setup(root *cobra.Command) {
 	addCommonChecks(root)
 }
 
+// ExitUsage is the exit code for an invalid command line. It is EX_USAGE of sysexits.h, and differs from every result.
+const ExitUsage = 64
+
+const startedAnnotation = "started"
+
+// HasStarted reports whether a command has begun its work. Any error before that is about the command line.
+func HasStarted(c *cobra.Command) bool { return c.Annotations[startedAnnotation] != "" }
+
 // AddCheck adds a function that validates the command line. All checks run before the command, and their errors are reported
 // together.
 func AddCheck(c *cobra.Command, check func() error) {
@@ -83,6 +91,16 @@ func addCommonChecks(c *cobra.Command) {
 	}
 
 	AddCheck(c, func() error { return checkCommonFlags(c) })
+
+	if run := c.RunE; run != nil {
+		c.RunE = func(c *cobra.Command, args []string) error {
+			if c.Annotations == nil {
+				c.Annotations = map[string]string{}
+			}
+			c.Annotations[startedAnnotation] = "true"
+			return run(c, args)
+		}
+	}
 
 	for _, subcommand := range c.Commands() {
 		addCommonChecks(subcommand)

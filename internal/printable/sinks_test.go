@@ -76,10 +76,11 @@ var sinks = map[string]func(t *testing.T) string{
 		var b bytes.Buffer
 		conditions := []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).WithActor(hostile)}
 		s := status.Status{Name: hostile, Sync: status.Sync(hostile), Conditions: conditions, Notices: conditions}
+		s.Groups = []status.GroupProgress{{Name: hostile}}
 		s.Outlook.Waits = []string{hostile}
 		err := errors.Join(
-			statustext.WriteDetails(&b, s, time.Time{}),
-			statustext.WriteTable(&b, []status.Status{s}, time.Time{}),
+			statustext.WriteCluster(&b, s, time.Time{}, statustext.NoColor),
+			statustext.WriteTable(&b, []status.Status{s}, time.Time{}, statustext.NoColor),
 			statustext.WriteOutlooks(&b, []status.Status{s}, time.Time{}),
 		)
 		if err != nil {

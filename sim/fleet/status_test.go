@@ -388,7 +388,7 @@ func (sh *statusHarness) getLocalStatus() status.Status {
 func formatCommands(flags string, s status.Status) string {
 	var table, details strings.Builder
 	s.Commit = ""
-	_ = statustext.WriteTable(&table, []status.Status{s}, time.Now())
+	_ = statustext.WriteTable(&table, []status.Status{s}, time.Now(), statustext.NoColor)
 	_ = findings.WriteBrief(&details, findings.NewReport(s, time.Now()), findings.NoColor)
 	_, row, _ := strings.Cut(table.String(), "\n")
 	_, text, _ := strings.Cut(strings.TrimSpace(details.String()), "\n")

@@ -143,7 +143,7 @@ func statusOfLoss() status.Status {
 
 // writeStatus writes quorate status, quorate check, the commit status, and the events that are notified and logged.
 func writeStatus(b *strings.Builder, s status.Status) error {
-	tableErr := statustext.WriteTable(b, []status.Status{s}, noon)
+	tableErr := statustext.WriteTable(b, []status.Status{s}, noon, statustext.NoColor)
 	checkErr := findings.WriteBrief(b, findings.Report{Cluster: clusterName, Status: &s, At: noon}, findings.NoColor)
 
 	state, description := statustext.CommitStatus(s, time.Minute)

@@ -22,6 +22,7 @@ func (i Inspection) predictResult(planner planning.Planner) Result {
 		Planned: i.Planned,
 		Report:  i.predictReport(),
 		Verdict: requireConfirmation(Operator{}, i.Planned),
+		nodes:   i.Input.Kubernetes.Nodes,
 	}
 	if i.PlanFailure.IsSet() {
 		result.Err = condition.Fail(i.PlanFailure)

@@ -168,6 +168,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 			}
 		}
 
+		result.nodes = in.Kubernetes.Nodes
 		result.Report = run.runOperations(ctx, in)
 		r.halts.record(r.cfg.Log, req.Cluster.Name, result.Report)
 		r.watchEtcd(ctx, run, req.Cluster, &result)

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
@@ -31,6 +32,8 @@ type Result struct {
 	// Err is why there is no plan, or why it could not be started. The cluster may still have been observed and repaired.
 	Err error
 
+	// nodes are the Kubernetes nodes as they were observed.
+	nodes actual.Nodes
 	// postponed is why the manifests wait, if Planned was reduced to a revert or to the cleanup after a restore.
 	postponed condition.Condition
 	// outlook is all that the manifests wait for.
@@ -83,6 +86,7 @@ func (r *Result) addObservation(observed planning.Planned) {
 // withClusterOf returns the result with the health and the repairs of another.
 func (r Result) withClusterOf(other Result) Result {
 	r.Health = other.Health
+	r.nodes = other.nodes
 	r.Report = other.Report
 	return r
 }

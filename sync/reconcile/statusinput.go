@@ -23,6 +23,7 @@ func (r Result) StatusInput() status.Input {
 	in := status.Input{
 		Cluster:          planned.Cluster,
 		State:            planned.State,
+		Nodes:            r.nodes,
 		Health:           r.Health,
 		Plan:             planned.Plan,
 		Rollout:          planned.Rollout,

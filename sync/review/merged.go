@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
@@ -155,23 +156,33 @@ func (p *progressCommenter) describeCluster(record rollouts.Record, number int) 
 	isStillWanted := slices.ContainsFunc(commits, func(c changelog.Commit) bool { return c.SupersededBy == "" })
 	ended := record.Ended.UTC().Format("2006-01-02 15:04 UTC")
 
-	var text, remedy string
+	var text string
+	var explained condition.Description
 	switch {
 	case !isStillWanted:
 		text = fmt.Sprintf("%s: superseded by commit %.10s", record.Cluster, commits[len(commits)-1].SupersededBy)
 	case record.IsOpen() || record.State == rollouts.Continued:
 		current := p.cfg.Rollouts.Status(record.Cluster)
 		text = statustext.Line(current)
-		remedy = current.MainCondition().Remedy()
+		explained = current.MainCondition().Describe(record.Cluster)
 	case record.State == rollouts.Succeeded:
 		text = fmt.Sprintf("%s: applied at %s", record.Cluster, ended)
 	default:
-		text = fmt.Sprintf("%s: %s at %s: %s", record.Cluster, record.State, ended, strings.TrimPrefix(record.Reason.Message, "halted: "))
-		remedy = record.Reason.Remedy
+		explained = record.Reason.Describe(record.Cluster)
+		text = fmt.Sprintf("%s: %s at %s: %s", record.Cluster, record.State, ended, strings.TrimPrefix(explained.Reason, "halted: "))
+		if record.State == rollouts.Halted {
+			text += fmt.Sprintf(" (commit %.7s)", record.Attributed().Commit)
+		}
 	}
 
-	if remedy != "" {
-		text += "; next: " + remedy
+	if explained.Who.IsPerson() {
+		text += "; who must act: " + string(explained.Who)
+	}
+	if explained.Remedy != "" {
+		text += "; next: " + explained.Remedy
+	}
+	if explained.Details != "" {
+		text += "; details: " + explained.Details
 	}
 	return render.EscapeProse(printable.Shorten(text, maxNote))
 }

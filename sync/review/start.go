@@ -125,9 +125,9 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 	start := "At once after the merge."
 	switch {
 	case waitsForRules && plan.start.addsCapacity && !plan.start.isPaused:
-		start = "Worker groups grow at once. " + res.describeWaits("The rest", outlook)
+		start = "Worker groups grow at once. " + res.describeWaits("The rest", plan.file, outlook)
 	case len(outlook.Waits) > 0:
-		start = res.describeWaits("It", outlook)
+		start = res.describeWaits("It", plan.file, outlook)
 	}
 	return []string{
 		start + res.describeClosing(plan, outlook),
@@ -151,9 +151,12 @@ func (res reviewResult) describeInterruption(plan clusterPlan) string {
 	return "⚠ An earlier change is in progress. After this merge, the rest of it waits for " + outlook.DescribeWaits() + "."
 }
 
-// describeWaits returns the sentences for an outlook that waits for something.
-func (res reviewResult) describeWaits(subject string, outlook rules.Outlook) string {
+// describeWaits returns the sentences for an outlook that waits for something. file has the cluster's manifest.
+func (res reviewResult) describeWaits(subject, file string, outlook rules.Outlook) string {
 	text := subject + " waits for " + outlook.DescribeWaits() + "."
+	if blocked := res.findBlockedBefore(file); blocked != "" {
+		return text + " The start is unknown, because " + blocked + " is blocked."
+	}
 
 	// A time that moves with the merge is given as a duration, so that the comment is not edited every minute.
 	switch delay := outlook.Earliest.Sub(res.at); {
@@ -163,6 +166,29 @@ func (res reviewResult) describeWaits(subject string, outlook rules.Outlook) str
 		text += " Earliest start: " + printable.Duration(delay) + " after the merge."
 	}
 	return text
+}
+
+// findBlockedBefore returns a cluster of an earlier environment that needs a person, now or after the merge, or "" if none does.
+func (res reviewResult) findBlockedBefore(file string) string {
+	book := res.impact.mergedRules
+	earlier := slices.Clone(book.EnvironmentFor(file).After)
+	for range book.Environments { // no chain of environments is longer
+		for _, env := range book.Environments {
+			if slices.Contains(earlier, env.Name) {
+				earlier = slices.Concat(earlier, env.After)
+			}
+		}
+		slices.Sort(earlier)
+		earlier = slices.Compact(earlier)
+	}
+
+	for _, other := range res.newRequest("").Others {
+		isBlocked := other.NeedsPerson || res.plans[other.Cluster].summary.IsBlocked()
+		if isBlocked && slices.Contains(earlier, book.EnvironmentFor(other.Path).Name) {
+			return other.Cluster
+		}
+	}
+	return ""
 }
 
 // describeClosing says when a window or a freeze would begin to delay a plan, after a space. It returns "" if none would.
@@ -210,8 +236,9 @@ func (res reviewResult) writeWaitingClusters(b *strings.Builder) {
 	b.WriteString("\n**Earlier commits are not applied yet.** `quorate plan` shows what they change. With the new rules:\n\n")
 	for _, name := range names[:min(len(names), maxListed)] {
 		text := "⚠ They may be applied at once after the merge."
-		if outlook := res.impact.mergedRules.Forecast(res.newRequest(name)); len(outlook.Waits) > 0 {
-			text = res.describeWaits("It", outlook)
+		request := res.newRequest(name)
+		if outlook := res.impact.mergedRules.Forecast(request); len(outlook.Waits) > 0 {
+			text = res.describeWaits("It", request.Path, outlook)
 		}
 		fmt.Fprintf(b, "- %s: %s\n", codeSpan(name), render.EscapeProse(shortenText(text)))
 	}
@@ -233,7 +260,9 @@ func (res reviewResult) outlineStarts() (outlines []string) {
 	for _, plan := range res.sortedPlans() {
 		if plan.hasEffect() {
 			outlook := res.forecast(plan)
-			outlines = append(outlines, fmt.Sprint(outline(outlook), res.describeClosing(plan, outlook), res.describeInterruption(plan) != ""))
+			isInterrupted := res.describeInterruption(plan) != ""
+			isBehindBlocked := len(outlook.Waits) > 0 && res.findBlockedBefore(plan.file) != ""
+			outlines = append(outlines, fmt.Sprint(outline(outlook), res.describeClosing(plan, outlook), isInterrupted, isBehindBlocked))
 		}
 	}
 	for _, name := range res.listWaitingClusters() {

@@ -27,10 +27,12 @@ const (
 
 // An Event is a status change that operators should know about. It is sent as a notification, logged and audited.
 type Event struct {
-	Kind   EventKind      `json:"kind"`
-	Code   condition.Code `json:"code,omitempty"`
-	Cause  string         `json:"cause"`
-	Remedy string         `json:"remedy,omitempty"`
+	Kind      EventKind           `json:"kind"`
+	Code      condition.Code      `json:"code,omitempty"`
+	Cause     string              `json:"cause"`
+	Remedy    string              `json:"remedy,omitempty"`
+	MessageID condition.MessageID `json:"messageID,omitempty"`
+	Who       condition.Actor     `json:"who,omitempty"`
 	// Since is when the problem was first seen.
 	Since time.Time `json:"since"`
 	// Resolved is when the problem ended. It is set only for [EventRecovered].
@@ -41,11 +43,13 @@ type Event struct {
 
 func newEvent(kind EventKind, why condition.Condition, since time.Time) Event {
 	return Event{
-		Kind:   kind,
-		Code:   why.Code,
-		Cause:  why.Cause(),
-		Remedy: why.Remedy(),
-		Since:  since,
+		Kind:      kind,
+		Code:      why.Code,
+		Cause:     why.Cause(),
+		Remedy:    why.Remedy(),
+		MessageID: why.MessageID,
+		Who:       why.Who,
+		Since:     since,
 	}
 }
 
@@ -54,6 +58,7 @@ func (e Event) recoveryAt(resolved time.Time) Event {
 	e.Ends = []EventKind{e.Kind}
 	e.Kind = EventRecovered
 	e.Remedy = ""
+	e.Who = ""
 	e.Resolved = resolved
 	return e
 }

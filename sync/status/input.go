@@ -17,6 +17,7 @@ import (
 type Input struct {
 	Cluster desired.Cluster
 	State   actual.State
+	Nodes   actual.Nodes
 	Health  health.Report
 
 	// Failure is why there is no plan, or why the plan could not be started.

@@ -16,6 +16,8 @@ import (
 
 // Layout describes the instances of a cluster as the latest reconcile observed them.
 type Layout struct {
+	// Groups has the progress of all groups, also those of the control plane.
+	Groups []GroupProgress `json:"groups,omitempty"`
 	// ControlPlane is empty if the reconcile did not observe the control plane.
 	ControlPlane []Node  `json:"controlPlane,omitempty"`
 	Workers      []Group `json:"workers,omitempty"`
@@ -26,6 +28,9 @@ type Layout struct {
 	// is starting or being replaced.
 	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
 }
+
+// OnlyCounts returns the layout without the details of instances and zones.
+func (l Layout) OnlyCounts() Layout { return Layout{Groups: l.Groups} }
 
 // A Node is a control-plane node.
 type Node struct {
@@ -104,6 +109,7 @@ type Worker struct {
 
 func (in Input) describeLayout() Layout {
 	layout := Layout{
+		Groups:         in.countGroups(),
 		Stages:         in.Rollout.Stages,
 		StagesDuration: time.Duration(in.Rollout.Seconds) * time.Second,
 	}

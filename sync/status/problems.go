@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/condition"
 )
@@ -92,6 +93,11 @@ func (s Status) listProblems() []problem {
 		if c.Code == condition.CodeCertificatesExpire {
 			problems = append(problems, problem{kind: EventWarning, source: sourceAge, why: c})
 		}
+	}
+
+	// The notification of a halt says what the rollback does, so it waits until that has begun.
+	if s.Reconcile.Halts {
+		return slices.DeleteFunc(problems, func(p problem) bool { return p.source == sourceHalt })
 	}
 	return problems
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -28,6 +29,8 @@ type Reconcile struct {
 	// Stuck means that Quorate can do no more: a rollout has halted, an AMI is deregistered, etcd is full, or resources outside
 	// Quorate's control block a deletion.
 	Stuck bool
+	// Halts means that this reconcile has halted a rollout. The next one begins the rollback.
+	Halts bool
 	// Observed means that AWS was read, so that Paused and Stopped are known.
 	Observed, Paused, Stopped, Deleted bool
 
@@ -104,6 +107,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Gated:    in.Hold.Active,
 		Refused:  in.isRefused() || in.Hold.Refused,
 		Stuck:    in.isStuck(),
+		Halts:    slices.ContainsFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.Acted && r.Verb == action.VerbHalt }),
 		Observed: !in.hasFailure() || in.State.Topology.Len() > 0,
 		Paused:   in.Pause.IsSet(),
 		Stopped:  in.Stopped,

@@ -132,7 +132,33 @@ func (s Status) MainCondition() condition.Condition {
 	if (isUnhealthy || lacksAccess) && !isUnobserved {
 		return s.Health.WorstFinding()
 	}
-	return s.SyncReason()
+	return condition.First(s.SyncReasons()...)
+}
+
+// SyncReasons returns the conditions to show. A cluster that is Progressing always has one.
+func (s Status) SyncReasons() []condition.Condition {
+	if len(s.Conditions) == 0 && s.Sync == Progressing {
+		return []condition.Condition{condition.Of(condition.ChangesToVerify)}
+	}
+	return s.Conditions
+}
+
+// An Explanation has the fields that every output shows for a condition.
+type Explanation struct {
+	condition.Description
+	// Commit is the hash of the commit that a halt blames. It is empty for other conditions.
+	Commit       string
+	Code         condition.Code
+	Since, Until time.Time
+}
+
+// Explain returns the fields of one of the cluster's conditions.
+func (s Status) Explain(c condition.Condition) Explanation {
+	explained := Explanation{Description: c.Describe(s.Name), Code: c.Code, Since: c.Since, Until: c.Until}
+	if c.IsHalt() {
+		explained.Commit = s.Operation.HaltedBy
+	}
+	return explained
 }
 
 // Compare orders statuses by health and then by sync, so that the cluster that most urgently needs attention comes first.

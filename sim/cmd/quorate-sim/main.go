@@ -35,12 +35,15 @@ func run(ctx context.Context, args []string) int {
 	root.AddCommand(standalone.Command(), demoCommand())
 	cli.Setup(root)
 	root.SetArgs(args)
-	switch err := root.ExecuteContext(ctx); {
+	switch cmd, err := root.ExecuteContextC(ctx); {
 	case err == nil:
 		return 0
 	case ctx.Err() != nil:
 		fmt.Fprintln(os.Stderr, "quorate: interrupted")
 		return cli.ExitInterrupted
+	case !cli.HasStarted(cmd):
+		fmt.Fprintln(os.Stderr, "quorate:", err)
+		return cli.ExitUsage
 	default:
 		fmt.Fprintln(os.Stderr, "quorate:", err)
 		return 1

@@ -86,4 +86,4 @@ func (f Facts) checkUnmanagedInstances() []Finding {
 }
 
 // notAppliedRemedy is for a resource that is only in the manifests. Beside a service, quorate apply would pass the rules by.
-const notAppliedRemedy = "quorate status says what its creation waits for; without a service, run quorate apply"
+const notAppliedRemedy = "quorate plan shows its creation, and what that waits for; without a service, run quorate apply"

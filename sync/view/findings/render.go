@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/view/statustext"
@@ -37,14 +38,17 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 	rows = rows[:min(len(rows), freeLines/linesPerRow)]
 	if len(rows) > 0 {
 		b.WriteString("\n")
-		writeRows(b, rows, paint)
+		r.writeRows(b, rows, paint)
 	}
 
 	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 
-	omitted += len(r.Findings) - len(rows)
-	if omitted > 0 {
-		fmt.Fprintf(b, "--output wide shows %s\n", printable.Count(omitted, "more result"))
+	unlisted := len(r.Findings) - r.Count(OK) - len(rows)
+	switch {
+	case unlisted > 0:
+		fmt.Fprintf(b, "%d of these are listed above; --output wide lists the other %d\n", len(rows), unlisted)
+	case omitted+r.Count(OK) > 0:
+		fmt.Fprintf(b, "--output wide shows %s\n", printable.Count(omitted+r.Count(OK), "more result"))
 	}
 
 	_, err := io.WriteString(w, b.String())
@@ -59,18 +63,25 @@ func (r Report) isConsequenceOfOutage(finding Finding) bool {
 	return r.Status.IsOutage() && !mayBeCause
 }
 
-// listMainProblems returns the worst problem of each check, failures first.
-func (r Report) listMainProblems() (rows []Finding) {
+// listMainProblems returns the worst problem of each check, failures first, and then the other problems.
+func (r Report) listMainProblems() []Finding {
+	var worst, others []Finding
 	seen := map[string]bool{}
 	for _, severity := range []Severity{Failure, Unknown, Warning} {
 		for _, finding := range r.Findings {
-			if finding.Severity == severity && !seen[finding.Check] && !r.isConsequenceOfOutage(finding) {
-				seen[finding.Check] = true
-				rows = append(rows, finding)
+			if finding.Severity != severity || r.isConsequenceOfOutage(finding) {
+				continue
 			}
+
+			if seen[finding.Check] {
+				others = append(others, finding)
+			} else {
+				worst = append(worst, finding)
+			}
+			seen[finding.Check] = true
 		}
 	}
-	return rows
+	return append(worst, others...)
 }
 
 // WriteText writes a report of quorate check for a terminal: the status, a table of findings with the action below each one, and a
@@ -81,7 +92,7 @@ func WriteText(w io.Writer, r Report, paint Painter) error {
 
 	if len(r.Findings) > 0 {
 		b.WriteString("\n")
-		writeRows(b, r.Findings, paint)
+		r.writeRows(b, r.Findings, paint)
 		writeZoneLoss(b, r.ZoneLoss)
 	}
 	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
@@ -91,13 +102,15 @@ func WriteText(w io.Writer, r Report, paint Painter) error {
 }
 
 // writeRows writes a table of findings. It aligns the columns itself, because a tabwriter would count color codes as text.
-func writeRows(b *strings.Builder, rows []Finding, paint Painter) {
+func (r Report) writeRows(b *strings.Builder, rows []Finding, paint Painter) {
+	shorten := func(text string) string { return condition.ShortenNames(printable.Line(text), r.Cluster) }
+
 	const stateWidth = len(Warning)
 	checkWidth := len("CHECK")
 	subjectWidth := len("SUBJECT")
 	for _, row := range rows {
 		checkWidth = max(checkWidth, len(row.Check))
-		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(row.Subject)))
+		subjectWidth = max(subjectWidth, utf8.RuneCountInString(shorten(row.Subject)))
 	}
 
 	writeLine := func(state, check, subject, text string) {
@@ -107,8 +120,8 @@ func writeRows(b *strings.Builder, rows []Finding, paint Painter) {
 	writeLine("STATE", "CHECK", "SUBJECT", "FINDING")
 	for _, row := range rows {
 		state := paint(row.Severity, fmt.Sprintf("%-*s", stateWidth, row.Severity))
-		subject := cmp.Or(printable.Line(row.Subject), "-")
-		writeLine(state, row.Check, subject, printable.Line(row.Message))
+		subject := cmp.Or(shorten(row.Subject), "-")
+		writeLine(state, row.Check, subject, shorten(row.Message))
 		if row.Action != "" {
 			writeLine("", "", "", "→ "+printable.Line(row.Action))
 		}
@@ -134,7 +147,12 @@ func (r Report) SummaryLine(paint Painter) string {
 	if r.Healthy {
 		color = OK
 	}
-	text := printable.Line(r.Cluster) + " is " + paint(color, string(r.Status.Health.Verdict()))
+
+	verdict := r.Status.Health.Verdict()
+	if verdict.IsGood() && !r.Healthy {
+		verdict = "at risk" // it works now, but a check has failed
+	}
+	text := printable.Line(r.Cluster) + " is " + paint(color, string(verdict))
 
 	if counts := r.countProblems(); len(counts) > 0 {
 		text += "; the checks found " + strings.Join(counts, ", ")

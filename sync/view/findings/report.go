@@ -46,7 +46,7 @@ type Report struct {
 	At      time.Time `json:"at"`
 	// Status is the cluster's health and whether it matches its manifests. It is nil in a report of quorate doctor.
 	Status *status.Status `json:"status,omitempty"`
-	// Healthy is true if the exit code is 0. For quorate check, it follows from Status alone.
+	// Healthy is true if the exit code is 0. For quorate check, that takes a good verdict of Status, and no failure.
 	Healthy bool `json:"healthy"`
 	// Stopped is true if the cluster is scaled to zero, as its manifests ask. That is a healthy state.
 	Stopped  bool      `json:"stopped,omitempty"`
@@ -64,11 +64,11 @@ func NewReport(s status.Status, at time.Time) Report {
 
 // AddStatus returns the report with the cluster's status, and the verdict of its health.
 func (r Report) AddStatus(s status.Status) Report {
-	s.Layout = status.Layout{}
+	s.Layout = s.OnlyCounts()
 	r.Status = &s
 
 	verdict := s.Health.Verdict()
-	r.Healthy = verdict.IsGood()
+	r.Healthy = verdict.IsGood() && r.Count(Failure) == 0
 	r.Stopped = verdict == health.VerdictStopped
 
 	// The table assumes that nothing has failed yet.

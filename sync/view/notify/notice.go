@@ -9,6 +9,8 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -38,6 +40,9 @@ type Notice struct {
 	Code     condition.Code `json:"Code"`
 	Sentence string         `json:"Sentence"`
 	Remedy   string         `json:"Remedy"`
+	// MessageID is set for a problem or its recovery. Who is set for a problem.
+	MessageID condition.MessageID `json:"MessageID,omitempty"`
+	Who       condition.Actor     `json:"Who,omitempty"`
 	// Placement is set by the [Notifier].
 	Placement placement `json:"Placement,omitzero"`
 	// Since is when the event began, and Over is when it ended. Over is set only for [status.EventRecovered] and [Finished].
@@ -87,25 +92,50 @@ func loadState(doc *state.Document, log *slog.Logger) savedState {
 	return saved
 }
 
+// imageAside matches the image that the cause of a halt names, whatever has changed.
+var imageAside = regexp.MustCompile(` \(image ami-\w+\)`)
+
+// describe returns the fields of the notice. One that is not about a condition has only a reason, which may be long.
+func (n Notice) describe() condition.Description {
+	if n.MessageID == "" {
+		return condition.Description{Reason: printable.Line(n.Sentence), Remedy: printable.Line(n.Remedy)}
+	}
+
+	texts := condition.Sentences{Cause: n.Sentence, Remedy: n.Remedy}
+	if n.Rollout.Change != "" && !strings.Contains(n.Rollout.Change, "image") {
+		texts.Cause = imageAside.ReplaceAllString(texts.Cause, "")
+	}
+	return condition.Condition{MessageID: n.MessageID, Who: n.Who, Decoded: &texts}.Describe(n.Cluster)
+}
+
 // formatText returns the title and the plain-text body of the notice.
 func (n Notice) formatText() (title, body string) {
-	title = n.Cluster + ": " + string(n.Kind)
-	body = cmp.Or(printable.Line(n.Sentence), "no reason is known")
+	described := n.describe()
 
+	body = cmp.Or(described.Reason, "no reason is known")
 	if n.Kind == status.EventRecovered {
 		body = "Over after " + printable.Duration(n.Over.Sub(n.Since)) + ": " + body
-	}
-	if n.Kind == status.EventHalted && n.Rollout.Change != "" {
-		body = fmt.Sprintf("%s (commit %.10s): %s", printable.Line(n.Rollout.Change), n.Commit, body)
-	}
-	if n.Remedy != "" {
-		body += "; " + printable.Line(n.Remedy)
 	}
 	if n.Code != "" {
 		body += " [" + string(n.Code) + "]"
 	}
-	if n.Rollout.PullRequest != "" {
-		body += " " + printable.Line(n.Rollout.PullRequest)
+
+	addField := func(label, value string) {
+		if value != "" {
+			body += "\n" + label + ": " + printable.Line(value)
+		}
 	}
-	return title, body + "\nOn call: " + runbookURL
+	if n.Kind == status.EventHalted {
+		addField("Commit", fmt.Sprintf("%.10s", n.Commit))
+		addField("Change", n.Rollout.Change)
+	}
+	if described.Who.IsPerson() {
+		addField("Who must act", string(described.Who))
+	}
+	addField("Next", described.Remedy)
+	addField("Details", described.Details)
+	addField("Pull request", n.Rollout.PullRequest)
+	addField("On call", runbookURL)
+
+	return n.Cluster + ": " + string(n.Kind), body
 }

@@ -162,6 +162,8 @@ func newNotice(cluster string, place placement, event status.Event) Notice {
 		Code:      event.Code,
 		Sentence:  event.Cause,
 		Remedy:    event.Remedy,
+		MessageID: event.MessageID,
+		Who:       event.Who,
 		Since:     event.Since,
 		Over:      event.Resolved,
 	}
@@ -229,6 +231,11 @@ func (n *Notifier) Forget(cluster string) {
 // enqueue adds to the queue of each route the notice that choose returns for it, if any, and wakes Run. n.mu must be locked.
 func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {
 	for i, route := range n.currentRoutes() {
+		// A misspelled environment must not silence the one that was meant.
+		if n.warned[route.Source] {
+			route.Selector.Environments = nil
+		}
+
 		notice, isDue := choose(route)
 		if !isDue {
 			continue

@@ -119,6 +119,9 @@ type webhookEvent struct {
 	Commit      string    `json:"commit"`
 	Kind        Kind      `json:"kind"`
 	Message     string    `json:"message"`
+	Reason      string    `json:"reason"`
+	Who         string    `json:"who,omitempty"`
+	Details     string    `json:"details,omitempty"`
 	Code        string    `json:"code,omitempty"`
 	Remedy      string    `json:"remedy,omitempty"`
 	Since       time.Time `json:"since"`
@@ -130,6 +133,7 @@ type webhookEvent struct {
 
 func webhookPayload(notice Notice) any {
 	title, _ := notice.formatText()
+	described := notice.describe()
 	return webhookEvent{
 		Title:       title,
 		Cluster:     notice.Cluster,
@@ -137,6 +141,9 @@ func webhookPayload(notice Notice) any {
 		Commit:      notice.Commit,
 		Kind:        notice.Kind,
 		Message:     printable.Line(notice.Sentence),
+		Reason:      described.Reason,
+		Who:         printable.Line(string(described.Who)),
+		Details:     described.Details,
 		Code:        string(notice.Code),
 		Remedy:      printable.Line(notice.Remedy),
 		Since:       notice.Since.UTC(),

@@ -57,6 +57,7 @@ func adaptRecovery(recovery Notice, ends []Kind, problems []Notice, selector Sel
 
 		if repeatsOtherKind := i > 0; repeatsOtherKind {
 			recovery.Code = problems[at].Code
+			recovery.MessageID = problems[at].MessageID
 			recovery.Sentence = problems[at].Sentence
 			recovery.Since = problems[at].Since
 		}
@@ -65,8 +66,8 @@ func adaptRecovery(recovery Notice, ends []Kind, problems []Notice, selector Sel
 	return Notice{}, false
 }
 
-// CheckEnvironments logs each line that selects an environment which is not among the names in quorate.yaml, and tells its receiver,
-// who would otherwise take silence for health. It does so once. The service goes on, or a commit could keep it from starting.
+// CheckEnvironments logs each line that selects an environment which is not among the names in quorate.yaml, and tells its receiver once.
+// That receiver then gets all environments. The service goes on, or a commit could keep it from starting.
 func (n *Notifier) CheckEnvironments(commit string, names []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -88,7 +89,7 @@ func (n *Notifier) CheckEnvironments(commit string, names []string) {
 			Cluster:  status.RepositoryName,
 			Commit:   commit,
 			Kind:     status.EventWarning,
-			Sentence: fmt.Sprintf("%s: value %d of environments is not in quorate.yaml, so it selects no cluster", route.Source, unknown+1),
+			Sentence: fmt.Sprintf("%s: value %d of environments is not in quorate.yaml, so all are selected", route.Source, unknown+1),
 			Remedy:   remedy,
 			Since:    time.Now(),
 		}

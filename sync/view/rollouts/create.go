@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// noChange describes commits that the cluster already matches, such as one that sets an annotation.
-const noChange = "no change to AWS"
+// noChange describes commits that the cluster already matches, such as one that sets an annotation. Quorate may still write its own tags.
+const noChange = "nothing to roll out"
 
 // newRecord returns the record for a new rollout. It returns false if there is none: the manifests have no plan, they are known and
 // only drift is corrected in place, or their rollout has halted. listCommits is called only if it is needed.

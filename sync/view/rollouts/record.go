@@ -72,8 +72,8 @@ type Record struct {
 	Started time.Time `json:"started,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
 
-	// Instances is the total number of instances to replace, and Replaced the number that are terminated. Remaining has the IDs
-	// of the others.
+	// Instances is the total number of instances to replace, and Replaced how many fewer are outdated now. Remaining has the IDs
+	// of the outdated ones.
 	Instances int      `json:"instances"`
 	Replaced  int      `json:"replaced"`
 	Remaining []string `json:"remaining,omitempty"`
@@ -126,6 +126,13 @@ type Reason struct {
 	About     string              `json:"about,omitempty"`
 	Message   string              `json:"message"`
 	Remedy    string              `json:"remedy,omitempty"`
+}
+
+// Describe returns the fields of the reason.
+func (r Reason) Describe(cluster string) condition.Description {
+	c := condition.Of(r.MessageID)
+	c.Decoded = &condition.Sentences{Cause: r.Message, Remedy: r.Remedy}
+	return c.Describe(cluster)
 }
 
 // A Quorum is how many voting members of an etcd cluster were healthy.

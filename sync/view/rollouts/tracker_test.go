@@ -80,7 +80,8 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		withHeld = modified(done.result, func(r *reconcile.Result) {
 			r.Planned.Plan.Held = map[topology.Ref][]diff.OldInstance{group.Ref(): {{}}}
 		})
-		timeout = modified(rollingResult(0, "a", "b"), func(r *reconcile.Result) { r.Report.ControlPlane.Etcd[0].Members[0].Health = topology.MemberUnknown })
+		rolledBack = modified(rollingResult(3, "b", "c"), func(r *reconcile.Result) { r.Report = halted.result.Report })
+		timeout    = modified(rollingResult(0, "a", "b"), func(r *reconcile.Result) { r.Report.ControlPlane.Etcd[0].Members[0].Health = topology.MemberUnknown })
 	)
 	for name, c := range map[string]struct {
 		steps []step
@@ -95,7 +96,11 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		"an error ends nothing": {[]step{begin, noManifests}, []string{"blocked, open: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
 		"rolling back":          {[]step{begin, rollsBack}, []string{"halted, open: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
 		"halted":                {[]step{begin, rollsBack, halted, halted}, []string{"halted: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
-		"the halt ends":         {[]step{begin, halted, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
+		"a rollback undoes the progress": {
+			steps: []step{begin, half, {"1", rolledBack}},
+			want:  []string{"halted: 0 of 2 instances replaced, lowest etcd quorum 2 of 3"},
+		},
+		"the halt ends": {[]step{begin, halted, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
 		"another commit": {[]step{begin, half, {"2", rollingResult(3, "b")}}, []string{
 			"in progress, open: 0 of 1 instance replaced, lowest etcd quorum 3 of 3", "superseded: 1 of 2 instances replaced, lowest etcd quorum 2 of 3",
 		}},

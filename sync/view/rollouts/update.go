@@ -3,7 +3,6 @@ package rollouts
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -29,32 +28,31 @@ func (r *Record) addPlan(s status.Status) {
 }
 
 // countInstances updates Instances, Replaced, Remaining and Held. It does nothing if the reconcile did not observe AWS.
+//
+// It counts the instances that are still outdated, and not those that were terminated, because a rollback terminates some too.
 func (r *Record) countInstances(s status.Status) {
 	running := s.Reconcile.Change.Running
 	if running == nil {
 		return
 	}
 
-	remaining := map[string]bool{}
-	for _, id := range r.Remaining {
-		if running[id] {
-			remaining[id] = true
-		} else if !r.Started.IsZero() {
-			r.Replaced++
-		}
-	}
-
-	// Later plans can add instances: an upgrade over several minor versions replaces them once for each.
+	// A plan that is refused or reduced to a revert does not list all outdated instances.
+	outdated := slices.Clone(r.Remaining)
 	for _, stage := range s.Stages {
 		for _, instance := range stage.Instances {
-			if running[instance.ID] && !s.Operation.Halted {
-				remaining[instance.ID] = true
-			}
+			outdated = append(outdated, instance.ID)
 		}
 	}
+	slices.Sort(outdated)
+	r.Remaining = slices.DeleteFunc(slices.Compact(outdated), func(id string) bool { return !running[id] })
 
-	r.Remaining = slices.Sorted(maps.Keys(remaining))
-	r.Instances = r.Replaced + len(r.Remaining)
+	switch {
+	case r.Started.IsZero():
+		r.Instances = len(r.Remaining)
+	case !s.Operation.Halted: // a failed instance and its successor can run beside the old ones
+		r.Instances = max(r.Instances, len(r.Remaining))
+	}
+	r.Replaced = max(0, r.Instances-len(r.Remaining))
 	r.Held = s.Reconcile.Change.Held
 }
 

@@ -1,7 +1,6 @@
 package statustext
 
 import (
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -12,6 +11,8 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
+const otherManifests = "the local manifests differ from the service's; COMMIT is the service's, and SYNC is about the local ones"
+
 // WriteServices writes one line for each service, with the clusters that it manages, and one for the clusters that have none.
 func WriteServices(w io.Writer, all []status.Status) error {
 	clusters := map[string][]string{}
@@ -20,8 +21,7 @@ func WriteServices(w io.Writer, all []status.Status) error {
 		clusters[text] = append(clusters[text], s.Name)
 
 		if s.Service.HasOtherManifests {
-			const differs = "the local manifests differ from the service's; COMMIT is the service's, and SYNC is about the local ones"
-			clusters[differs] = append(clusters[differs], s.Name)
+			clusters[otherManifests] = append(clusters[otherManifests], s.Name)
 		}
 	}
 
@@ -39,11 +39,11 @@ func WriteOutlooks(w io.Writer, all []status.Status, now time.Time) error {
 	return writeByText(w, clusters)
 }
 
-// writeByText writes one line for each text, after the names of the clusters that it is about.
+// writeByText writes each text, after the names of the clusters that it is about.
 func writeByText(w io.Writer, clusters map[string][]string) error {
 	var b strings.Builder
 	for _, text := range slices.Sorted(maps.Keys(clusters)) {
-		fmt.Fprintf(&b, "%s: %s\n", printable.Line(strings.Join(clusters[text], ", ")), text)
+		b.WriteString(wrap("", printable.Line(strings.Join(clusters[text], ", "))+": "+text))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -1,10 +1,9 @@
 package statustext
 
 import (
-	"cmp"
 	"fmt"
 	"io"
-	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -15,92 +14,13 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// WriteTable writes a header and one line for each cluster. The last column is never truncated.
-func WriteTable(w io.Writer, all []status.Status, now time.Time) error {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "CLUSTER\tREGION\tKUBERNETES\tCOMMIT\tETCD\tHEALTH\tSYNC\tOBSERVED\tWHO\tWHY")
-
-	for _, s := range all {
-		cells := []string{
-			s.Name,
-			s.Region,
-			s.Kubernetes,
-			fmt.Sprintf("%.7s", s.Commit),
-			describeQuorum(s.Health),
-			string(s.Health.State),
-			string(s.Sync),
-			describeAge(s.Health, now),
-			string(s.MainCondition().Who),
-			Reason(s),
-		}
-		for i := range cells {
-			cells[i] = cmp.Or(printable.Line(cells[i]), "-")
-		}
-		fmt.Fprintln(table, strings.Join(cells, "\t"))
-	}
-	return table.Flush()
-}
-
 // Line returns the status as one sentence.
 func Line(s status.Status) string {
 	line := fmt.Sprintf("%s is %s and %s", s.Name, s.Health.State, s.Sync)
-	if reason := Reason(s); reason != "" {
-		line += ": " + reason
+	if reasons := listReasons(s); len(reasons) > 0 {
+		line += ": " + strings.Join(reasons, "; ")
 	}
 	return printable.Line(line)
-}
-
-// Reason returns the cause of the cluster's most important problem or wait, or its informational notices if there is none. An
-// etcd restore that waits to begin is listed first.
-func Reason(s status.Status) string {
-	var parts []string
-	if restore := s.Operation.Restore; restore.Is(condition.RestoreWaits) {
-		parts = append(parts, restore.Cause())
-	}
-	switch why := s.MainCondition(); {
-	case why.IsSet():
-		parts = append(parts, why.Cause())
-		parts = append(parts, describeHiddenDrift(s, why)...)
-		parts = append(parts, describeMissingService(s, why)...)
-	case len(s.Notices) > 0:
-		parts = append(parts, condition.Join(condition.Fold(s.Notices)).String())
-	}
-	return strings.Join(parts, "; ")
-}
-
-// describeHiddenDrift returns the drift that needs a person, if why is about something else. Such drift delays no change, so every
-// wait comes before it.
-func describeHiddenDrift(s status.Status, why condition.Condition) []string {
-	isDrift := func(c condition.Condition) bool { return c.Code == condition.CodeDriftBlocked }
-	i := slices.IndexFunc(s.Conditions, isDrift)
-	if i < 0 || isDrift(why) {
-		return nil
-	}
-	return []string{"also " + s.Conditions[i].Cause()}
-}
-
-// describeMissingService returns an extra warning if no Quorate service runs for the cluster and why is about something else.
-// Without a service, nothing repairs or reports that other problem.
-func describeMissingService(s status.Status, why condition.Condition) []string {
-	isAboutService := func(c condition.Condition) bool { return c.Is(condition.ServiceNotRunning) }
-	if isAboutService(why) || !slices.ContainsFunc(slices.Concat(s.Conditions, s.Notices), isAboutService) {
-		return nil
-	}
-	return []string{"no service is running for this cluster"}
-}
-
-// describeQuorum returns "HEALTHY/VOTERS" for the etcd cluster that can tolerate the fewest member failures, or "" if that is
-// unknown.
-func describeQuorum(report health.Report) string {
-	if len(report.Etcd) == 0 {
-		return ""
-	}
-
-	worst := slices.MinFunc(report.Etcd, func(a, b health.Quorum) int { return cmp.Compare(a.Margin(), b.Margin()) })
-	if worst.Healthy == 0 && report.State == health.Unknown {
-		return ""
-	}
-	return fmt.Sprintf("%d/%d", worst.Healthy, worst.Voters)
 }
 
 func describeAge(report health.Report, now time.Time) string {
@@ -110,31 +30,134 @@ func describeAge(report health.Report, now time.Time) string {
 	return max(now.Sub(report.ObservedAt), 0).Truncate(time.Second).String()
 }
 
-// WriteDetails writes one cluster's full status: what is running or queued, what is wrong, and who must do what.
-func WriteDetails(w io.Writer, s status.Status, now time.Time) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Cluster:    %s\n", printable.Line(s.Name))
-	if operation := describeOperation(s); operation != "" {
-		fmt.Fprintf(&b, "Operation:  %s\n", printable.Line(operation))
+// WriteCluster writes the output of quorate status NAME: the root causes of [WriteDetails], and the cluster's groups.
+func WriteCluster(w io.Writer, s status.Status, now time.Time, paint Painter) error {
+	folded, omitted := s.Fold()
+	d := newDetails(folded, now, paint)
+	d.writeField("Region", s.Region)
+	d.writeField("Kubernetes", s.Kubernetes)
+	d.writeField("Commit", fmt.Sprintf("%.7s", s.Commit))
+	d.writeField("Service", DescribeService(s.Service))
+	if s.Service.HasOtherManifests {
+		d.writeField("Warning", otherManifests)
 	}
-	writeConditions(&b, now, s.Operation.Restore)
+	d.writeField("etcd", describeQuorum(s.Health))
+	d.writeStates()
+	d.writeField("Outlook", s.Outlook.Describe(now))
+	d.writeGroups()
 
-	fmt.Fprintf(&b, "Health:     %s\n", printable.Line(describeHealth(s.Health, now)))
-	if s.Health.Expected {
-		writeCauses(&b, "", s.Health.Findings)
-	} else {
-		writeConditions(&b, now, s.Health.Findings...)
-	}
-	writeCauses(&b, "starting or being replaced: ", s.Health.Pending)
-
-	fmt.Fprintf(&b, "Sync:       %s\n", printable.Line(string(s.Sync)))
-	writeConditions(&b, now, s.Conditions...)
-	for _, notice := range s.Notices {
-		fmt.Fprintf(&b, "  note: %s\n", printable.Line(notice.String()))
+	if omitted > 0 {
+		fmt.Fprintf(d, "\nquorate check %s --output wide shows %s\n", printable.Line(s.Name), printable.Count(omitted, "more condition"))
 	}
 
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, d.String())
 	return err
+}
+
+// WriteDetails writes what is running or queued in a cluster, what is wrong, and who must do what.
+func WriteDetails(w io.Writer, s status.Status, now time.Time) error {
+	d := newDetails(s, now, NoColor)
+	d.writeStates()
+
+	_, err := io.WriteString(w, d.String())
+	return err
+}
+
+// details is the description of one cluster while it is being written.
+type details struct {
+	strings.Builder
+	status status.Status
+	now    time.Time
+	paint  Painter
+	// said has the causes and remedies that are written already. One failure can be the reason for both health and sync.
+	said map[string]bool
+}
+
+func newDetails(s status.Status, now time.Time, paint Painter) *details {
+	d := &details{status: s, now: now, paint: paint, said: map[string]bool{}}
+	d.writeField("Cluster", s.Name)
+	return d
+}
+
+func (d *details) writeField(label, value string) {
+	if value != "" {
+		fmt.Fprintf(d, "%-12s%s\n", label+":", printable.Line(value))
+	}
+}
+
+// writeStates writes the operation, the health and the sync, each with its conditions.
+func (d *details) writeStates() {
+	s := d.status
+	d.writeField("Operation", describeOperation(s))
+	d.writeConditions(s.Operation.Restore)
+
+	fmt.Fprintf(d, "Health:     %s%s\n", d.paint(printable.Line(string(s.Health.State))), qualifyHealth(s.Health, d.now))
+	if s.Health.Expected {
+		d.writeNotes("", s.Health.Findings)
+	} else {
+		d.writeConditions(s.Health.Findings...)
+	}
+	d.writeNotes("starting or being replaced: ", s.Health.Pending)
+
+	fmt.Fprintf(d, "Sync:       %s\n", d.paint(printable.Line(string(s.Sync))))
+	d.writeConditions(s.SyncReasons()...)
+	for _, notice := range s.Notices {
+		d.writeLine(indent+"note: ", condition.ShortenNames(notice.String(), s.Name))
+	}
+}
+
+// writeNotes writes the causes of conditions that ask nothing of a user.
+func (d *details) writeNotes(prefix string, conditions []condition.Condition) {
+	for _, c := range conditions {
+		d.writeLine(indent+prefix, condition.ShortenNames(c.Cause(), d.status.Name))
+	}
+}
+
+// writeConditions writes the reason of each condition, and its other fields below that.
+func (d *details) writeConditions(conditions ...condition.Condition) {
+	for _, c := range conditions {
+		if !c.IsSet() || d.said[c.Cause()] {
+			continue
+		}
+
+		explained := d.status.Explain(c)
+		d.writeLine(indent, explained.Reason)
+		d.writeLine(indent+indent, describeActor(explained, d.now))
+		if !c.PointsToCheck() && !d.said[explained.Remedy] {
+			d.writeLine(indent+indent+"next: ", explained.Remedy)
+			d.said[explained.Remedy] = true
+		}
+		d.writeLine(indent+indent+"details: ", explained.Details)
+		d.said[c.Cause()] = true
+	}
+}
+
+// writeLine does not wrap the text, so that a command in it can be copied.
+func (d *details) writeLine(prefix, text string) {
+	if text != "" {
+		fmt.Fprintln(d, prefix+printable.Line(text))
+	}
+}
+
+func (d *details) writeGroups() {
+	if len(d.status.Groups) == 0 {
+		return
+	}
+
+	table := tabwriter.NewWriter(d, 0, 0, len(gap), ' ', 0)
+	fmt.Fprintln(table, "\nGROUP\tWANTED\tUP-TO-DATE\tREADY")
+	for _, group := range d.status.Groups {
+		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", printable.Line(group.Name), group.Wanted, FormatCount(group.UpToDate), FormatCount(group.Ready))
+	}
+	_ = table.Flush() // it writes to memory
+}
+
+// FormatCount formats a count of [status.GroupProgress].
+func FormatCount(count *int) string {
+	if count == nil {
+		return "unknown"
+	}
+	return strconv.Itoa(*count)
 }
 
 // describeOperation returns the kind and state of the cluster's current work, such as "rollout, running", or "" if there is
@@ -166,8 +189,8 @@ func describeOperation(s status.Status) string {
 	return text
 }
 
-func describeHealth(report health.Report, now time.Time) string {
-	text := string(report.State)
+// qualifyHealth returns what follows the health state, such as " (observed 5s ago)".
+func qualifyHealth(report health.Report, now time.Time) (text string) {
 	if report.Expected {
 		text += ", as expected"
 	}
@@ -177,31 +200,8 @@ func describeHealth(report health.Report, now time.Time) string {
 	return text
 }
 
-func writeCauses(b *strings.Builder, prefix string, conditions []condition.Condition) {
-	for _, c := range conditions {
-		fmt.Fprintf(b, "  %s%s\n", prefix, printable.Line(c.Cause()))
-	}
-}
-
-// writeConditions writes conditions (reasons why a cluster is unhealthy or waits), each with its details.
-func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.Condition) {
-	for _, c := range conditions {
-		if !c.IsSet() {
-			continue
-		}
-		fmt.Fprintf(b, "  %s\n", printable.Line(c.Cause()))
-		for _, line := range describeCondition(c, now) {
-			fmt.Fprintf(b, "    %s\n", printable.Line(line))
-		}
-	}
-}
-
-// describeCondition returns the detail lines of a problem or wait: what to do next, and then who must act, since when, and its code.
-func describeCondition(c condition.Condition, now time.Time) (lines []string) {
-	if remedy := c.Remedy(); remedy != "" && !c.PointsToCheck() {
-		lines = append(lines, "next: "+remedy)
-	}
-
+// describeActor says who must act and since when, followed by the condition's code.
+func describeActor(c status.Explanation, now time.Time) string {
 	facts := []string{"waits for: " + string(c.Who)}
 	if c.Who.IsPerson() {
 		facts = []string{"who must act: " + string(c.Who)}
@@ -214,7 +214,7 @@ func describeCondition(c condition.Condition, now time.Time) (lines []string) {
 	}
 	facts = append(facts, "code: "+string(c.Code))
 
-	return append(lines, strings.Join(facts, "; "))
+	return strings.Join(facts, "; ")
 }
 
 // formatClock formats t in local time, and includes the date unless it is today.

@@ -15,7 +15,8 @@ const maxFormBytes = 8 << 10
 var errNoReason = errors.New("enter a reason, so that others know why the cluster is paused")
 
 // operatorAction returns the handler for a button on a cluster's page. The handler checks that the user is an operator, calls
-// act, and redirects to that page. It responds with 404 if available is false or the cluster is unknown.
+// act, and redirects to that page. It responds with 404 if available is false or the cluster is unknown. A command asks for
+// plain text, and gets 204 in place of the redirect, which it could not tell from that of a proxy's sign-in.
 func (c Config) operatorAction(urls links, available bool, act func(r *http.Request, cluster string) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		cluster := r.PathValue("cluster")
@@ -24,12 +25,17 @@ func (c Config) operatorAction(urls links, available bool, act func(r *http.Requ
 			return
 		}
 		if _, known := c.Board.clusterPage(cluster, nil); !known || !available {
-			http.NotFound(w, r)
+			http.Error(w, "The service has no such cluster, or only plans.", http.StatusNotFound)
 			return
 		}
 
 		err := act(r, cluster)
+		isCommand := r.Header.Get("Accept") == "text/plain"
 		switch {
+		case isCommand && err == nil:
+			w.WriteHeader(http.StatusNoContent)
+		case isCommand:
+			http.Error(w, err.Error(), http.StatusBadGateway)
 		case errors.Is(err, errNoReason):
 			urls.writeMessagePage(w, http.StatusBadRequest, cluster+" was not paused", err.Error())
 		case err != nil:

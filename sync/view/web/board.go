@@ -45,8 +45,15 @@ type Head struct {
 	Problems []string `json:"problems,omitempty"`
 	// Warning is set while the audit log cannot be pushed to the repository.
 	Warning *Warning `json:"warning,omitempty"`
+	// ReviewWarning is set while pull requests cannot be reviewed.
+	ReviewWarning *Warning `json:"reviewWarning,omitempty"`
 
 	clusters []string
+}
+
+// Warnings returns the warnings that are set.
+func (h Head) Warnings() []*Warning {
+	return slices.DeleteFunc([]*Warning{h.Warning, h.ReviewWarning}, func(w *Warning) bool { return w == nil })
 }
 
 // NewBoard returns an empty board that stores the records of reconciles (runs) in dir. It does no I/O; call [Board.Open]
@@ -167,6 +174,7 @@ func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClu
 	head.clusters = slices.Compact(head.clusters)
 
 	head.Warning = b.head.Warning
+	head.ReviewWarning = b.head.ReviewWarning
 	b.head = head
 	maps.Copy(b.paths, paths)
 	b.notifyChangeLocked()

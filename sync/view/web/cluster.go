@@ -42,20 +42,18 @@ type Commit struct {
 	Author  string `json:"author,omitempty"`
 }
 
-// Reason returns the one problem to show for the cluster: its worst health problem, or else the main reason why AWS does not
-// match the manifests. It returns nil if there is neither.
-func (c Cluster) Reason() *condition.Condition {
-	if why := c.MainCondition(); why.IsSet() {
-		return &why
+// Reasons returns the fields of the cluster's headlines.
+func (c Cluster) Reasons() []status.Explanation { return c.explainAll(c.Headlines()) }
+
+func (c Cluster) explainAll(conditions []condition.Condition) (all []status.Explanation) {
+	for _, why := range conditions {
+		all = append(all, c.Explain(why))
 	}
-	return nil
+	return all
 }
 
 // Text returns the sentence to show for a cluster that has no problem to report.
 func (c Cluster) Text() string {
-	if !c.Applied {
-		return "Changes were applied. The next reconcile verifies them."
-	}
 	text := "In sync with commit " + shortHash(c.Commit.Hash)
 	if len(c.Notices) > 0 {
 		text += "; " + condition.Join(condition.Fold(c.Notices)).String()
@@ -63,18 +61,33 @@ func (c Cluster) Text() string {
 	return text + "."
 }
 
-// Problems returns the health problems, if the cluster is unexpectedly not healthy, followed by the reasons why AWS does not
-// match the manifests.
-func (c Cluster) Problems() []condition.Condition {
-	if !c.Health.NeedsAttention() {
-		return c.Conditions
+// OtherProblems returns the conditions of health and sync that are not among the headlines.
+func (c Cluster) OtherProblems() []status.Explanation {
+	problems := slices.Clone(c.Conditions)
+	if c.Health.NeedsAttention() {
+		problems = slices.Concat(c.Health.Findings, problems)
 	}
-	return slices.Concat(c.Health.Findings, c.Conditions)
+
+	headlines := c.Headlines()
+	isShown := func(why condition.Condition) bool { return slices.ContainsFunc(headlines, why.IsSame) }
+	return c.explainAll(slices.DeleteFunc(problems, isShown))
 }
 
-// FailedWorkers returns the instances that are not Ready nodes. AWS may still have them in service.
-func (c Cluster) FailedWorkers() InstanceSet {
-	failed := InstanceSet{}
+// ShownCommit returns the commit to show beside the reasons. During a halt that is the one to revert, and not the branch's last.
+func (c Cluster) ShownCommit() Commit {
+	blamed := c.Operation.HaltedBy
+	switch {
+	case !c.Operation.Halted, blamed == c.Commit.Hash:
+		return c.Commit
+	case blamed == c.LastChange.Hash:
+		return c.LastChange
+	}
+	return Commit{Hash: blamed}
+}
+
+// FailedWorkers returns the IDs of the instances that are not Ready nodes. AWS may still have them in service.
+func (c Cluster) FailedWorkers() map[string]bool {
+	failed := map[string]bool{}
 	for _, finding := range c.Health.Findings {
 		if !finding.Is(condition.WorkerDown) {
 			continue
@@ -84,19 +97,6 @@ func (c Cluster) FailedWorkers() InstanceSet {
 		}
 	}
 	return failed
-}
-
-// An InstanceSet is keyed by instance ID.
-type InstanceSet map[string]bool
-
-// CountIn counts the instances of a group that are in the set.
-func (s InstanceSet) CountIn(group status.Group) (count int) {
-	for _, worker := range group.Nodes {
-		if s[worker.Instance] {
-			count++
-		}
-	}
-	return count
 }
 
 // Tone returns the state that determines the cluster's color: its health if it is unexpectedly not healthy, and otherwise its
@@ -117,6 +117,6 @@ func (c Cluster) NeedsAttention() bool {
 func (c Cluster) Summarize() status.Status {
 	s := c.Status
 	s.Commit = c.Commit.Hash
-	s.Layout = status.Layout{}
+	s.Layout = s.OnlyCounts()
 	return s
 }

@@ -99,6 +99,8 @@ type clusterData struct {
 	Runs    []Run         `json:"runs,omitempty"`
 	Plans   []render.Page `json:"plans,omitempty"`
 	Warning *Warning      `json:"warning,omitempty"`
+	// Warnings are all those of the repository.
+	Warnings []*Warning `json:"-"`
 }
 
 // clusterPage returns the page with a cluster's current state, or false if the cluster is not managed. plans may be nil.
@@ -114,10 +116,11 @@ func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
 		State: all[i].Tone(),
 		Path:  []breadcrumb{{Name: cluster}},
 		Data: clusterData{
-			Cluster: all[i],
-			Runs:    b.store.finishedRuns(cluster, maxRecentItems),
-			Plans:   plans.listByCluster(cluster),
-			Warning: head.Warning,
+			Cluster:  all[i],
+			Runs:     b.store.finishedRuns(cluster, maxRecentItems),
+			Plans:    plans.listByCluster(cluster),
+			Warning:  head.Warning,
+			Warnings: head.Warnings(),
 		},
 	}, true
 }

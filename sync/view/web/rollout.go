@@ -23,7 +23,12 @@ func (b *Board) SetRollouts(cluster string, records []rollouts.Record) {
 }
 
 // SetAuditFailure shows why the audit log cannot be pushed; the zero condition clears it.
-func (b *Board) SetAuditFailure(why condition.Condition) {
+func (b *Board) SetAuditFailure(why condition.Condition) { b.setWarning(&b.head.Warning, why) }
+
+// SetReviewFailure shows why pull requests cannot be reviewed; the zero condition clears it.
+func (b *Board) SetReviewFailure(why condition.Condition) { b.setWarning(&b.head.ReviewWarning, why) }
+
+func (b *Board) setWarning(shown **Warning, why condition.Condition) {
 	var warning *Warning
 	if why.IsSet() {
 		warning = &Warning{
@@ -35,8 +40,8 @@ func (b *Board) SetAuditFailure(why condition.Condition) {
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !reflect.DeepEqual(b.head.Warning, warning) {
-		b.head.Warning = warning
+	if !reflect.DeepEqual(*shown, warning) {
+		*shown = warning
 		b.notifyChangeLocked()
 	}
 }

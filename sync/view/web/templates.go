@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 //go:embed pages
@@ -29,6 +30,7 @@ var templateFuncs = template.FuncMap{
 	"outcome":         formatStepOutcome,
 	"margins":         formatMargins,
 	"missingVolumes":  describeMissingVolumes,
+	"count":           statustext.FormatCount,
 	"short":           shortHash,
 	"zoneLossColumns": zoneloss.Columns,
 	"splitAtGuide":    splitAtGuide,

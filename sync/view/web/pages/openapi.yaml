@@ -197,6 +197,18 @@ components:
         lastChange:
           description: The commit that has last changed its manifests, if that is known
           allOf: [{$ref: "#/components/schemas/Commit"}]
+        groups:
+          type: array
+          description: The instances of each InstanceGroup, also those of the control plane
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, wanted]
+            properties:
+              name: {type: string}
+              wanted: {type: integer}
+              upToDate: {type: integer, description: Missing if there is no plan}
+              ready: {type: integer, description: Missing if the nodes could not be read}
         controlPlane: {type: array, items: {$ref: "#/components/schemas/Node"}}
         workers:
           type: array
@@ -347,6 +359,7 @@ components:
         commit: {$ref: "#/components/schemas/Commit"}
         problems: {type: array, items: {type: string}, description: What keeps manifests of the commit from being applied}
         warning: {$ref: "#/components/schemas/Warning"}
+        reviewWarning: {$ref: "#/components/schemas/Warning"}
     Run:
       type: object
       additionalProperties: false

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/web"
+)
+
+// serveUI serves the real handler with one cluster. Each action is sent to the returned channel.
+func serveUI(t *testing.T) (url string, actions chan string) {
+	t.Helper()
+	actions = make(chan string, 1)
+
+	s := status.Status{Name: "ha.example.com", Sync: status.Synced}
+	s.Groups = []status.GroupProgress{{Name: "nodes", Wanted: 3, UpToDate: new(1)}}
+
+	board := web.NewBoard(t.TempDir(), slog.New(slog.DiscardHandler))
+	board.SetHead(web.Commit{}, nil, s.Name)
+	board.SetStatus(s, web.Commit{}, web.Commit{})
+	board.SetReviewFailure(condition.Of(condition.ReviewsStopped, "why", "the token has expired"))
+
+	record := func(action string) func(context.Context, string, state.Request) error {
+		return func(_ context.Context, cluster string, r state.Request) error {
+			actions <- strings.TrimSpace(fmt.Sprint(action, " ", cluster, " ", r.Reason))
+			return nil
+		}
+	}
+	server := httptest.NewServer(web.Handler(web.Config{
+		Board:   board,
+		Metrics: http.NotFoundHandler(),
+		Check:   func(cluster, _ string) { actions <- "check " + cluster },
+		Pause:   record("pause"),
+		Resume:  record("resume"),
+	}))
+	t.Cleanup(server.Close)
+	return server.URL, actions
+}
+
+func TestCommandsUseTheServerOfTheEnvironment(t *testing.T) {
+	for name, tc := range map[string]struct {
+		line       string
+		wantAction string
+		wantText   string
+	}{
+		"reconcile presses the button": {
+			line:       "reconcile ha.example.com",
+			wantAction: "check ha.example.com",
+			wantText:   "is queued",
+		},
+		"pause gives its reason": {
+			line:       "pause ha.example.com --reason sale",
+			wantAction: "pause ha.example.com sale",
+			wantText:   "is paused",
+		},
+		"resume ends the pause": {
+			line:       "resume ha.example.com",
+			wantAction: "resume ha.example.com",
+			wantText:   "no longer paused",
+		},
+		"a misspelled name changes nothing": {
+			line:     "pause ha.exmple.com --reason sale",
+			wantText: "may not be paused: 404 Not Found: The service has no such cluster",
+		},
+		"status describes a named cluster with its groups": {
+			line:     "status ha.example.com",
+			wantText: `GROUP +WANTED +UP-TO-DATE +READY\nnodes +3 +1 +unknown\n`,
+		},
+		"status warns of failing reviews": {
+			line:     "status",
+			wantText: "warning: pull requests are not being reviewed: the token has expired",
+		},
+		"a path keeps the command local": {
+			line:     "status ./missing",
+			wantText: "read manifests",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			url, actions := serveUI(t)
+			t.Setenv("QUORATE_SERVER", url)
+
+			var out strings.Builder
+			root := rootCommand()
+			root.SetOut(&out)
+			root.SetErr(&out)
+			root.SetArgs(strings.Fields(tc.line))
+			fmt.Fprint(&out, root.ExecuteContext(t.Context()))
+			close(actions)
+
+			if !regexp.MustCompile(tc.wantText).MatchString(out.String()) {
+				t.Errorf("want %s in\n%s", tc.wantText, out.String())
+			}
+			if got := <-actions; got != tc.wantAction {
+				t.Errorf("action = %q, want %q", got, tc.wantAction)
+			}
+		})
+	}
+}
+
+func TestARedirectToASignInIsNoPause(t *testing.T) {
+	proxy := httptest.NewServer(http.RedirectHandler("/login", http.StatusSeeOther))
+	defer proxy.Close()
+
+	if _, err := executeLine(t, "pause ha.example.com --reason sale --server "+proxy.URL); err == nil {
+		t.Error("the pause succeeded, want an error")
+	}
+}
+
+func TestABadCommandLineHasOneExitCode(t *testing.T) {
+	t.Setenv("QUORATE_SERVER", "")
+
+	for name, line := range map[string]string{
+		"a command is unknown":          "validat",
+		"a flag is unknown":             "check --nonsense",
+		"a value is invalid":            "plan --output yaml",
+		"a required flag is missing":    "secret dockerconfig",
+		"a cluster is missing":          "resume",
+		"a server is missing":           "reconcile ha.example.com",
+		"a server is given with a path": "status --server http://localhost clusters",
+		"two flags exclude each other":  "history --verify --steps",
+	} {
+		if got := run(t.Context(), strings.Fields(line)); got != cli.ExitUsage {
+			t.Errorf("%s: quorate %s exits %d, want %d", name, line, got, cli.ExitUsage)
+		}
+	}
+}
+
+func TestAnArgumentNamesAClusterOrAPath(t *testing.T) {
+	for name, tc := range map[string]struct {
+		line string
+		want string
+	}{
+		"a name is searched in the current folder": {line: "render ha.example.com", want: "no cluster ha.example.com has valid manifests in ."},
+		"a missing file is no name":                {line: "render ha.yaml", want: "read manifests: "},
+		"a missing folder is no name":              {line: "render clusters", want: "read manifests: "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			if _, err := executeLine(t, tc.line); !strings.HasPrefix(fmt.Sprint(err), tc.want) {
+				t.Errorf("error = %v, want %q", err, tc.want)
+			}
+		})
+	}
+}
