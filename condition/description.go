@@ -51,6 +51,8 @@ func (c Condition) Describe(cluster string) Description {
 
 var (
 	clauseEnd = regexp.MustCompile(`[:;.] `)
+	// progressLabel matches the end of "control plane 1/3".
+	progressLabel = regexp.MustCompile(`^[\w -]+ \d+/\d+$`)
 	// asideStart matches where a sentence goes on to a cause, a consequence or a remark in parentheses.
 	asideStart = regexp.MustCompile(`, (?:so|because|which|and) | \(`)
 )
@@ -62,7 +64,8 @@ func cutReason(message string) (reason, details string) {
 	start := 0
 	for _, end := range clauseEnd.FindAllStringIndex(message, -1) {
 		before := message[:end[0]]
-		isLabel := message[end[0]] == ':' && len(strings.Fields(before[start:])) <= 2
+		isShort := len(strings.Fields(before[start:])) <= 2
+		isLabel := message[end[0]] == ':' && (isShort || progressLabel.MatchString(before))
 		if !isLabel && !endsInBrackets(before) {
 			reason, details = before, message[end[1]:]
 			break

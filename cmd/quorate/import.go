@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/access"
 )
@@ -61,6 +62,13 @@ Exits 1 if the manifests need a correction; the files are still written.`,
 	flags.StringSliceVar(&opts.overrides, "lifecycle-overrides", nil,
 		"lifecycle overrides that you use with kops update cluster, such as IAMRole=ExistsAndWarnIfChanges "+
 			"(default: $KOPS_LIFECYCLE_OVERRIDES)")
+
+	cli.AddCheck(cmd, func() error {
+		if opts.store == "" && os.Getenv("KOPS_STATE_STORE") == "" {
+			return errors.New("--state-store is required: s3://bucket/prefix, or a folder; or set KOPS_STATE_STORE")
+		}
+		return nil
+	})
 	return cmd
 }
 
@@ -90,9 +98,6 @@ func (o importOptions) lifecycleOverrides() (string, error) {
 func (o importOptions) run(ctx context.Context, cmd *cobra.Command) error {
 	o.store = cmp.Or(o.store, os.Getenv("KOPS_STATE_STORE"))
 	o.name = cmp.Or(o.name, os.Getenv("KOPS_CLUSTER_NAME"))
-	if o.store == "" {
-		return errors.New("--state-store is required: s3://bucket/prefix, or a folder; or set KOPS_STATE_STORE")
-	}
 
 	overrides, err := o.lifecycleOverrides()
 	if err != nil {

@@ -97,7 +97,8 @@ func TestCommandsPageMatchesHelp(t *testing.T) {
 	const file = "../../docs/reference/commands.md"
 	root := rootCommand()
 	var page strings.Builder
-	fmt.Fprintf(&page, "# Commands\n\n`make golden` writes this page from `quorate --help`. A command that a signal interrupts exits 130 (SIGINT) or 143 (SIGTERM).\n"+
+	fmt.Fprintf(&page, "# Commands\n\n`make golden` writes this page from `quorate --help`. An invalid command line exits 64.\n"+
+		"A command that a signal interrupts exits 130 (SIGINT) or 143 (SIGTERM).\n"+
 		"All commands take these flags:\n\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(120))
 	for _, c := range runnableCommands(root) {
 		if c.DisableFlagParsing { // quorate-sim defines the flags

@@ -39,6 +39,13 @@ Exits 1 if an edit cannot be made.`,
 		"upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
 	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "print the changes without editing files")
 	cli.AddOutputFlag(cmd, &opts.output, "text", "json")
+
+	cli.AddCheck(cmd, func() error {
+		if err := upgrade.CheckVersion(opts.version); err != nil {
+			return fmt.Errorf("--kubernetes-version: %w", err)
+		}
+		return nil
+	})
 	return cmd
 }
 
@@ -58,10 +65,6 @@ type upgradeReport struct {
 }
 
 func (o *upgradeOptions) run(ctx context.Context, cmd *cobra.Command) error {
-	if err := upgrade.CheckVersion(o.version); err != nil {
-		return fmt.Errorf("--kubernetes-version: %w", err)
-	}
-
 	clusters, _, err := o.loadClusters(ctx, cmd.ErrOrStderr())
 	if err != nil {
 		return err

@@ -128,3 +128,14 @@ func TestAShortHeadlineKeepsTheCount(t *testing.T) {
 		t.Errorf("ShortHeadline(40) = %q, want %q", got, want)
 	}
 }
+
+func TestAHeadlineShowsWhereTwoLongValuesDiffer(t *testing.T) {
+	const prefix = "arn:aws:iam::123456789012:policy/platform/boundaries/kubernetes/"
+	boundary := func(name string) string { return "{iam: {permissionsBoundary: '" + prefix + name + "'}}" }
+	plan := planOf(t, stored(boundary("old"), ""), stored(boundary("new"), ""))
+
+	const want = "change iam.permissionsBoundary from …old to …new"
+	if got := plan.Headline(); got != want {
+		t.Errorf("Headline() = %q, want %q", got, want)
+	}
+}

@@ -79,3 +79,18 @@ func TestTheSummarySaysWhatBecomesOfNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestACommentListsABlockerOnce(t *testing.T) {
+	plan := planOf(t, stored("{}", ""), stored("{dnsZone: a}", ""))
+	plan.Blockers = []string{"a budget allows no eviction", "a pod has no controller"}
+	plan.Warnings = plan.Blockers
+
+	var b strings.Builder
+	if err := Markdown(&b, plan); err != nil {
+		t.Fatal(err)
+	}
+
+	if count := strings.Count(b.String(), plan.Blockers[0]); count != 1 {
+		t.Errorf("the blocker is listed %d times, want once:\n%s", count, b.String())
+	}
+}

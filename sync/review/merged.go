@@ -165,6 +165,7 @@ func (p *progressCommenter) describeCluster(record rollouts.Record, number int) 
 		current := p.cfg.Rollouts.Status(record.Cluster)
 		text = statustext.Line(current)
 		explained = current.MainCondition().Describe(record.Cluster)
+		explained.Details = "" // they count minutes, and each change would edit the comment
 	case record.State == rollouts.Succeeded:
 		text = fmt.Sprintf("%s: applied at %s", record.Cluster, ended)
 	default:

@@ -108,8 +108,8 @@ func TestWhatBecameOfAMergedPullRequest(t *testing.T) {
 	}{
 		"a rollout that waits shows the status": {record: rollouts.Record{State: rollouts.Waiting}, want: "is Healthy and Paused"},
 		"a halt has its reason and its remedy": {
-			record: rollouts.Record{State: rollouts.Halted, Ended: time.Now(), Reason: rollouts.Reason{Message: "no node joined", Remedy: "revert"}},
-			want:   "no node joined; next: revert",
+			record: rollouts.Record{Commit: "6d1e607ed0", State: rollouts.Halted, Ended: time.Now(), Reason: rollouts.Reason{Message: "no node joined", Remedy: "revert"}},
+			want:   "no node joined (commit 6d1e607); next: revert",
 		},
 		"a reverted commit is not applied with its rollout": {
 			record:       rollouts.Record{State: rollouts.Succeeded, Ended: time.Now()},

@@ -108,6 +108,11 @@ environments:
 			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging", Begun: true}},
 			want:     "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
 		},
+		"staging is blocked": {
+			hour:     10,
+			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging", NeedsPerson: true}},
+			want:     "It waits for staging to be up to date, then a soak of 30 min. The start is unknown, because staging is blocked." + closes,
+		},
 		"more workers interrupt a rollout while staging is behind": {
 			hour:     10,
 			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging"}, rolling},

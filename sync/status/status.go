@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
@@ -150,6 +151,15 @@ type Explanation struct {
 	Commit       string
 	Code         condition.Code
 	Since, Until time.Time
+}
+
+// Brief returns the reason for a list of clusters. It adds the details if both fit on one line.
+func (e Explanation) Brief() string {
+	whole := e.Reason + ": " + e.Details
+	if e.Details == "" || utf8.RuneCountInString(whole) > condition.MaxReason {
+		return e.Reason
+	}
+	return whole
 }
 
 // Explain returns the fields of one of the cluster's conditions.

@@ -75,6 +75,8 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 		Conditions: []condition.Condition{haltOf("web"), about(condition.RollStillHalted, "batch")},
 		Operation:  Operation{Halted: true, Halt: haltOf("web")},
 	}
+	halting := halted
+	halting.Reconcile.Halts = true
 	outage := withConditions(rolling, about(condition.QuorumLost, "a"), about(condition.KubernetesSilent, "b"))
 	outage.Health = health.Report{State: health.Down, Findings: []condition.Condition{about(condition.QuorumLost, "etcd")}}
 
@@ -129,6 +131,10 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 		"Git is down while failed": {
 			periods: []period{{expired, 120}, {noGit(expired), 600}},
 			want:    []string{"60 failed a", "180 failed git"},
+		},
+		"a halt is notified once its rollback has begun": {
+			periods: []period{{halting, 30}, {halted, 60}},
+			want:    []string{"30 halted web"},
 		},
 		"Git is down while halted": {
 			periods: []period{{halted, 60}, {noGit(halted), 600}},

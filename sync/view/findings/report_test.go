@@ -271,8 +271,11 @@ func TestChecksDetectEachProblem(t *testing.T) {
 			if onlyWarns != strings.HasPrefix(c.want, "warning") && name != "an authority ends" {
 				t.Errorf("the worst finding is not %q:\n%s", c.want, strings.Join(problemLines(r), "\n"))
 			}
-			if code := r.AddStatus(statusWith(health.Healthy)).ExitCode(); code != 0 {
-				t.Errorf("exit code = %d for a Healthy cluster, want 0 whatever the checks find", code)
+			if code := r.AddStatus(statusWith(health.Healthy)).ExitCode(); code != min(r.Count(Failure), 1) {
+				t.Errorf("exit code = %d for a Healthy cluster with %d failures", code, r.Count(Failure))
+			}
+			if line := r.AddStatus(statusWith(health.Healthy)).SummaryLine(NoColor); strings.Contains(line, "is healthy") != (r.Count(Failure) == 0) {
+				t.Errorf("summary = %q, want it to say healthy only without a failure", line)
 			}
 			for _, finding := range r.Findings {
 				if finding.Severity == Failure && finding.Action == "" {

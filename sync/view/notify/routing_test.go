@@ -216,6 +216,19 @@ func TestWhatAReceiverGets(t *testing.T) {
 			want:      []string{"new.example.com halted RollHalted"},
 		},
 		{
+			name:      "a misspelled environment silences no cluster",
+			selectors: "environments=prdo",
+			play: func(f *routingFixture) {
+				f.act(func(n *Notifier) {
+					n.CheckEnvironments("abc", []string{"prod"})
+					s := halted
+					s.Name = "prod.example.com"
+					n.Observe(s)
+				})
+			},
+			want: []string{"repository warning", "prod.example.com halted RollHalted"},
+		},
+		{
 			name:      "a receiver hears once that its environment does not exist",
 			selectors: "environments=production kinds=down",
 			play: func(f *routingFixture) {
@@ -248,6 +261,33 @@ func TestAHaltNamesTheCommitThatCausedIt(t *testing.T) {
 	f.act(func(n *Notifier) { n.Observe(s) })
 	if len(f.inbox.notices) != 1 || f.inbox.notices[0].Commit != "bad" {
 		t.Errorf("notices = %+v, want one with the commit bad", f.inbox.notices)
+	}
+}
+
+func TestAHaltIsNotifiedAsFields(t *testing.T) {
+	notice := Notice{
+		Cluster:   "ha.example.com",
+		Commit:    "6d1e607ed0",
+		Kind:      status.EventHalted,
+		MessageID: condition.RollHalted,
+		Who:       condition.Author,
+		Sentence:  "halted: autoscaling-group/nodes.ha.example.com did not recover (image ami-0a): no node joined",
+		Remedy:    "revert the change",
+		Rollout:   Rollout{Change: "change machineType of group nodes"},
+	}
+
+	want := []string{
+		"halted: group nodes did not recover",
+		"Commit: 6d1e607ed0",
+		"Change: change machineType of group nodes",
+		"Who must act: author",
+		"Next: revert the change",
+		"Details: no node joined",
+		"On call: " + runbookURL,
+	}
+	_, body := notice.formatText()
+	if d := cmp.Diff(want, strings.Split(body, "\n")); d != "" {
+		t.Errorf("body (-want +got):\n%s", d)
 	}
 }
 

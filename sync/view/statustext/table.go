@@ -136,11 +136,12 @@ func listReasons(s status.Status) (reasons []string) {
 
 	for _, c := range shown {
 		explained := s.Explain(c)
+		reason := explained.Brief()
 		if explained.Commit != "" {
-			explained.Reason += fmt.Sprintf(" (commit %.7s)", explained.Commit)
+			reason += fmt.Sprintf(" (commit %.7s)", explained.Commit)
 		}
-		if !slices.Contains(reasons, explained.Reason) {
-			reasons = append(reasons, explained.Reason)
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
 		}
 	}
 

@@ -13,7 +13,7 @@ import (
 )
 
 func TestTheTableFitsAndHidesNothingThatNeedsAPerson(t *testing.T) {
-	wait := reasonWithText("the window is closed").WithActor(condition.Service)
+	wait := condition.Of(condition.LeftToNext, "why", "the window is closed")
 	drift := condition.Of(condition.DriftBlocked, "by", "", "fields", "max went from 3 to 5", "do", "it is not corrected")
 	halt := condition.Of(condition.RollHalted, "story", "halted: no node joined", "state", "", "confirm", "retry-1")
 
@@ -27,7 +27,7 @@ func TestTheTableFitsAndHidesNothingThatNeedsAPerson(t *testing.T) {
 	}{
 		"drift behind a wait names who must act": {
 			status: status.Status{Sync: status.Waiting, Conditions: []condition.Condition{wait, drift}},
-			want:   `author +the window is closed\n  .*max went from 3 to 5.*\n$`,
+			want:   `author\s+the window is closed.*\n  .*max went from 3 to 5.*\n$`,
 		},
 		"drift alone is named once": {
 			status: status.Status{Sync: status.Blocked, Conditions: []condition.Condition{drift}},
@@ -44,7 +44,7 @@ func TestTheTableFitsAndHidesNothingThatNeedsAPerson(t *testing.T) {
 				Operation:  status.Operation{Kind: status.Rollout},
 				Layout:     status.Layout{Groups: []status.GroupProgress{{Name: "nodes", Wanted: 3, UpToDate: new(1)}}},
 			},
-			want: `the window is closed\n  up to date: nodes 1/3\n`,
+			want: `the window is closed.*\n  up to date: nodes 1/3\n`,
 		},
 		"a halt names its commit": {
 			status: status.Status{
@@ -64,9 +64,9 @@ func TestTheTableFitsAndHidesNothingThatNeedsAPerson(t *testing.T) {
 				Region:     "ap-southeast-2",
 				Health:     health.Report{State: health.Healthy},
 				Sync:       status.Progressing,
-				Conditions: []condition.Condition{reasonWithText(strings.Repeat("many words ", 30))},
+				Conditions: []condition.Condition{condition.Of(condition.LeftToNext, "why", strings.Repeat("many words ", 30))},
 			},
-			want: `long.com .*Healthy +Progressing .*\n  many words`,
+			want: `long.com .*Healthy +Progressing.*\n  many words`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

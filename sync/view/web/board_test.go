@@ -637,8 +637,22 @@ func TestHeldNodesAreCounted(t *testing.T) {
 	b.setResult(ha, headCommit, result)
 	b.SetRollouts(ha, []rollouts.Record{{Cluster: ha, State: rollouts.InProgress, Held: 2}})
 
-	page := wantPage(t, b, "/clusters/"+ha, "<td>2 held</td>", "2 outdated instances held")
+	page := wantPage(t, b, "/clusters/"+ha, "size 2–4 · 2 held", "2 outdated instances held")
 	if got := strings.Count(page, "no, held"); got != 2 {
 		t.Errorf("%d instances are shown as held, want 2:\n%s", got, page)
+	}
+}
+
+func TestAHaltShowsTheCommitToRevert(t *testing.T) {
+	s := status.Status{Name: ha, Sync: status.Blocked, Operation: status.Operation{Halted: true, HaltedBy: "6d1e607ed0"}}
+
+	b := newTestBoard(t)
+	b.setResult(ha, headCommit, rollingResult())
+	b.SetStatus(s, Commit{Hash: "0a0a0a0a0a", Subject: "Fix a typo"}, Commit{})
+
+	for _, path := range []string{"/", "/clusters/" + ha} {
+		if page := wantPage(t, b, path, "Halted by", "6d1e607ed0"); strings.Contains(page, "Fix a typo") {
+			t.Errorf("%s shows the branch's last commit beside the halt", path)
+		}
 	}
 }

@@ -337,6 +337,8 @@ components:
       required: [what, code]
       properties:
         what: {type: string}
+        reason: {type: string, description: The first sentence of the cause}
+        details: {type: string, description: The rest of the cause}
         cause: {type: string, description: "`what` without the remedy, which is in `action`"}
         code: {type: string, description: "docs/reference/conditions.md has them"}
         messageID: {type: string, description: Which of the code's messages this is. It can change between releases}
