@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -24,6 +25,8 @@ func NoColor(_ Severity, text string) string { return text }
 // ScreenLines is the most that [WriteBrief] writes: the height of a default terminal.
 const ScreenLines = 25
 
+var detailsLine = regexp.MustCompile(`(?m)^ +details: .*\n`)
+
 // WriteBrief is [WriteText] for the root causes, and as many of the other problems as fit on one screen.
 func WriteBrief(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
@@ -32,6 +35,13 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 
 	const frameLines = 5  // two empty lines, the header, the summary and the hint
 	const linesPerRow = 2 // a finding and its action
+
+	// The details are the first to go if the status alone would fill the screen.
+	if strings.Count(b.String(), "\n") > ScreenLines-frameLines {
+		short := detailsLine.ReplaceAllString(b.String(), "")
+		b.Reset()
+		b.WriteString(short)
+	}
 	freeLines := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n"))
 
 	rows := r.listMainProblems()

@@ -121,8 +121,8 @@ func TestEachReceiverGetsItsOwnFormatAndEscaping(t *testing.T) {
 	refusal := condition.Of(condition.ManifestRefused, "why", "<!channel> [here](https://evil.example.com)").Prefix(vpc.String() + ": ")
 	evil := status.Status{Name: ha, Commit: "abc", Sync: status.Blocked, Conditions: []condition.Condition{refusal}}
 	for name, want := range map[string]string{
-		"slack":   "*ha.example.com: blocked*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com) [ManifestInvalid]\nNext: run quorate plan\nOn call: " + runbookURL + "\n<https://q.example.com/runs/ha.example.com/abc|More>",
-		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); run quorate plan \[ManifestInvalid\]` + "\nOn call: " + runbookURL,
+		"slack":   "*ha.example.com: blocked*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com) [ManifestInvalid]\nWho must act: author\nNext: run quorate plan\nOn call: " + runbookURL + "\n<https://q.example.com/runs/ha.example.com/abc|More>",
+		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com) \[ManifestInvalid\]` + "\nWho must act: author\nNext: run quorate plan\nOn call: " + runbookURL,
 		"webhook": "vpc/ha.example.com: <!channel> [here](https://evil.example.com)",
 	} {
 		in.got = nil
