@@ -448,15 +448,18 @@ func (sh *statusHarness) checkLocally() findings.Report {
 // --server. The command gets its reports from the same two calls, and exits with their ExitCode.
 func (sh *statusHarness) compareVerdicts(s scenario, local findings.Report) {
 	sh.t.Helper()
-	verdict, exitCode := health.VerdictHealthy, 0
-	if s.verdict != "" {
-		verdict, exitCode = s.verdict, 1
-	}
-
 	for command, report := range map[string]findings.Report{
 		"check":          local,
 		"check --server": findings.NewReport(sh.getServerStatus(), time.Now()),
 	} {
+		verdict, exitCode := health.VerdictHealthy, 0
+		switch {
+		case s.verdict != "":
+			verdict, exitCode = s.verdict, 1
+		case report.Count(findings.Failure) > 0: // --server runs no checks
+			verdict, exitCode = "at risk", 1
+		}
+
 		got, _, _ := strings.Cut(report.SummaryLine(findings.NoColor), ";")
 		if want := sh.name + " is " + string(verdict); got != want {
 			sh.t.Errorf("%s: %s says %q, want %q", s.name, command, got, want)

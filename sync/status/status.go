@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // Sync says how AWS compares with the manifests, and what happens next. It is independent of health.
@@ -153,13 +154,18 @@ type Explanation struct {
 	Since, Until time.Time
 }
 
-// Brief returns the reason for a list of clusters. It adds the details if both fit on one line.
+// Brief returns one line for a list of clusters: the reason, and as much of the details as is worth reading.
 func (e Explanation) Brief() string {
-	whole := e.Reason + ": " + e.Details
-	if e.Details == "" || utf8.RuneCountInString(whole) > condition.MaxReason {
+	const (
+		maxLength = condition.MaxReason - 2 // the line is indented
+		minRoom   = 50
+	)
+
+	room := maxLength - utf8.RuneCountInString(e.Reason+": ")
+	if e.Details == "" || room < min(minRoom, utf8.RuneCountInString(e.Details)) {
 		return e.Reason
 	}
-	return whole
+	return e.Reason + ": " + printable.Shorten(e.Details, room)
 }
 
 // Explain returns the fields of one of the cluster's conditions.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 
@@ -44,7 +45,11 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 	}
 	freeLines := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n"))
 
-	rows := r.listMainProblems()
+	// A check can find what the status has just said, such as a halt.
+	problems := r.listMainProblems()
+	rows := slices.DeleteFunc(slices.Clone(problems), func(f Finding) bool { return isSaidIn(folded, f) })
+	listed := len(problems) - len(rows)
+
 	rows = rows[:min(len(rows), freeLines/linesPerRow)]
 	if len(rows) > 0 {
 		b.WriteString("\n")
@@ -53,16 +58,22 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 
 	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 
-	unlisted := len(r.Findings) - r.Count(OK) - len(rows)
+	listed += len(rows)
+	unlisted := len(r.Findings) - r.Count(OK) - listed
 	switch {
 	case unlisted > 0:
-		fmt.Fprintf(b, "%d of these are listed above; --output wide lists the other %d\n", len(rows), unlisted)
+		fmt.Fprintf(b, "%d of these are listed above; --output wide lists the other %d\n", listed, unlisted)
 	case omitted+r.Count(OK) > 0:
 		fmt.Fprintf(b, "--output wide shows %s\n", printable.Count(omitted+r.Count(OK), "more result"))
 	}
 
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// isSaidIn reports whether a condition of the status has the finding's code and remedy.
+func isSaidIn(s status.Status, f Finding) bool {
+	return slices.ContainsFunc(s.Conditions, func(c condition.Condition) bool { return c.Code == f.Code && c.Remedy() == f.Action })
 }
 
 // outageChecks can find the cause of an outage, or what keeps a restore from ending it. The others find its consequences.
