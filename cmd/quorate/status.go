@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/cli"
@@ -130,16 +129,16 @@ func (o *statusOptions) writeStatuses(cmd *cobra.Command, all []status.Status, n
 }
 
 var stateColors = map[string]color.Attribute{
-	string(health.Healthy):     color.FgGreen,
-	string(health.Degraded):    color.FgYellow,
-	string(health.Down):        color.FgRed,
-	string(health.Unknown):     color.FgMagenta,
-	string(status.Synced):      color.FgGreen,
-	string(status.Progressing): color.FgCyan,
-	string(status.Waiting):     color.FgCyan,
-	string(status.Paused):      color.FgYellow,
-	string(status.Blocked):     color.FgRed,
-	string(status.Failed):      color.FgRed,
+	"Healthy":     color.FgGreen,
+	"Degraded":    color.FgYellow,
+	"Down":        color.FgRed,
+	"Unknown":     color.FgMagenta,
+	"Synced":      color.FgGreen,
+	"Progressing": color.FgCyan,
+	"Waiting":     color.FgCyan,
+	"Paused":      color.FgYellow,
+	"Blocked":     color.FgRed,
+	"Failed":      color.FgRed,
 }
 
 // isUnhealthy reports whether a cluster is unexpectedly not healthy, or cannot be observed for lack of credentials.

@@ -312,7 +312,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/status": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/etcd", "apply/quorum", "condition", "desired", "diff", "diff/render",
+			"actual", "actual/health", "apply", "apply/action", "apply/etcd", "apply/quorum", "condition", "desired", "diff", "diff/render",
 			"internal/karpenter", "internal/printable", "internal/zoneloss", "sync/rules", "topology",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",

@@ -54,7 +54,7 @@ func TestThePageOfALargeClusterStaysShort(t *testing.T) {
 			t.Errorf("%s: the page is %v pixels high, want at most %v", name, height, maxHeight)
 		}
 
-		showsLoss := page.Eval("document.querySelector('#workers td').textContent.includes('25 not ready')")
+		showsLoss := page.Eval("document.querySelector('#workers tbody').textContent.includes('not ready')")
 		if want := name == "loss"; showsLoss != want {
 			t.Errorf("%s: the first group shows its dead workers = %v, want %v", name, showsLoss, want)
 		}

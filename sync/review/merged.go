@@ -170,7 +170,7 @@ func (p *progressCommenter) describeCluster(record rollouts.Record, number int) 
 		text = fmt.Sprintf("%s: applied at %s", record.Cluster, ended)
 	default:
 		explained = record.Reason.Describe(record.Cluster)
-		text = fmt.Sprintf("%s: %s at %s: %s", record.Cluster, record.State, ended, strings.TrimPrefix(explained.Reason, "halted: "))
+		text = fmt.Sprintf("%s: %s at %s: %s", record.Cluster, record.State, ended, explained.Reason)
 		if record.State == rollouts.Halted {
 			text += fmt.Sprintf(" (commit %.7s)", record.Attributed().Commit)
 		}

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/diff/render"
@@ -26,6 +27,14 @@ func (g GroupProgress) IsBehind() bool { return g.UpToDate != nil && *g.UpToDate
 
 // IsShort reports whether the group is known to lack ready instances.
 func (g GroupProgress) IsShort() bool { return g.Ready != nil && *g.Ready < g.Wanted }
+
+// FormatCount formats a count of [GroupProgress].
+func FormatCount(count *int) string {
+	if count == nil {
+		return "unknown"
+	}
+	return strconv.Itoa(*count)
+}
 
 // countGroups returns the progress of each group in the manifests, also of one that AWS does not have.
 func (in Input) countGroups() (groups []GroupProgress) {

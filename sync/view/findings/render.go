@@ -71,9 +71,9 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 	return err
 }
 
-// isSaidIn reports whether a condition of the status has the finding's code and remedy.
+// isSaidIn reports whether a condition of the status has the finding's code.
 func isSaidIn(s status.Status, f Finding) bool {
-	return slices.ContainsFunc(s.Conditions, func(c condition.Condition) bool { return c.Code == f.Code && c.Remedy() == f.Action })
+	return slices.ContainsFunc(s.Conditions, func(c condition.Condition) bool { return c.Code == f.Code })
 }
 
 // outageChecks can find the cause of an outage, or what keeps a restore from ending it. The others find its consequences.

@@ -124,15 +124,15 @@ type Reason struct {
 	Code      condition.Code      `json:"code,omitempty"`
 	MessageID condition.MessageID `json:"messageID,omitempty"`
 	About     string              `json:"about,omitempty"`
+	Who       condition.Actor     `json:"who,omitempty"`
 	Message   string              `json:"message"`
 	Remedy    string              `json:"remedy,omitempty"`
 }
 
-// Describe returns the fields of the reason.
+// Describe returns the fields of the reason. It leaves out the label of a halt, which the record's state repeats.
 func (r Reason) Describe(cluster string) condition.Description {
-	c := condition.Of(r.MessageID)
-	c.Decoded = &condition.Sentences{Cause: r.Message, Remedy: r.Remedy}
-	return c.Describe(cluster)
+	texts := condition.Sentences{Cause: strings.TrimPrefix(r.Message, "halted: "), Remedy: r.Remedy}
+	return condition.Condition{MessageID: r.MessageID, Who: r.Who, Decoded: &texts}.Describe(cluster)
 }
 
 // A Quorum is how many voting members of an etcd cluster were healthy.

@@ -130,6 +130,7 @@ func (r *Record) describeReason(why condition.Condition) Reason {
 		Code:      why.Code,
 		MessageID: why.MessageID,
 		About:     why.About,
+		Who:       why.Who,
 		Message:   shortenText(why.Cause()),
 		Remedy:    shortenText(why.Remedy()),
 	}

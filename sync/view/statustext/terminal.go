@@ -3,7 +3,6 @@ package statustext
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -147,17 +146,10 @@ func (d *details) writeGroups() {
 	table := tabwriter.NewWriter(d, 0, 0, len(gap), ' ', 0)
 	fmt.Fprintln(table, "\nGROUP\tWANTED\tUP-TO-DATE\tREADY")
 	for _, group := range d.status.Groups {
-		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", printable.Line(group.Name), group.Wanted, FormatCount(group.UpToDate), FormatCount(group.Ready))
+		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n",
+			printable.Line(group.Name), group.Wanted, status.FormatCount(group.UpToDate), status.FormatCount(group.Ready))
 	}
 	_ = table.Flush() // it writes to memory
-}
-
-// FormatCount formats a count of [status.GroupProgress].
-func FormatCount(count *int) string {
-	if count == nil {
-		return "unknown"
-	}
-	return strconv.Itoa(*count)
 }
 
 // describeOperation returns the kind and state of the cluster's current work, such as "rollout, running", or "" if there is

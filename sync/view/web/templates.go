@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 //go:embed pages
@@ -30,7 +29,7 @@ var templateFuncs = template.FuncMap{
 	"outcome":         formatStepOutcome,
 	"margins":         formatMargins,
 	"missingVolumes":  describeMissingVolumes,
-	"count":           statustext.FormatCount,
+	"count":           status.FormatCount,
 	"short":           shortHash,
 	"zoneLossColumns": zoneloss.Columns,
 	"splitAtGuide":    splitAtGuide,
