@@ -561,6 +561,7 @@ var volatilePatterns = []struct {
 	{regexp.MustCompile(`AWS refused \w+: (ServiceUnavailable: [^(\n]*\.)( \(and \d+ more\))?`), "AWS refused CALL: ${1}"},
 	// Which timeout expires first depends on whether a connection was open when the cluster became unreachable.
 	{regexp.MustCompile(`net/http: TLS handshake timeout|the Kubernetes API did not answer within DURATION|http2: client connection lost`), "TIMEOUT"},
+	{regexp.MustCompile(`/tmp/\S+…`), "DIR…"},
 	{regexp.MustCompile(`/tmp/\S+/\d{3}`), "DIR"},
 }
 

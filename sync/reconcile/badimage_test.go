@@ -67,10 +67,10 @@ func TestStatusExplainsABadImageUntilACommitFixesIt(t *testing.T) {
 Operation:  rollout, halted by the change of commit …
 Health:     Healthy (observed 0s ago)
 Sync:       Blocked
-  halted: the control plane in us-east-1a did not recover within 15 min with template version 2 (image …)
+  halted: the control plane in us-east-1a did not recover within 15 min with template version 2
     who must act: author; since … (… min); code: RollHalted
     next: revert the change, fix it, or set quorate.dev/confirm: retry-…
-    details: instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced
+    details: (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced
 `)
 
 		n.commitManifest(newestImage, "newest")

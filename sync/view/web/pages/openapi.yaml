@@ -292,7 +292,7 @@ components:
           description: Only for the newest rollout
           items: {type: object, required: [resource], properties: {resource: {type: string}, field: {type: string}, old: {type: string}, new: {type: string}}}
         state: {type: string, enum: [waiting, in progress, paused, blocked, halted, succeeded, superseded]}
-        reason: {type: object, required: [message], properties: {code: {type: string}, messageID: {type: string}, about: {type: string}, message: {type: string}, remedy: {type: string}}}
+        reason: {type: object, required: [message], properties: {code: {type: string}, messageID: {type: string}, about: {type: string}, who: {type: string}, message: {type: string}, remedy: {type: string}}}
         created: {type: string, format: date-time}
         started: {type: string, format: date-time}
         ended: {type: string, format: date-time}
