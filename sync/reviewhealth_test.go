@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 func TestFailingReviewsReachTheNotifierAndTheMetrics(t *testing.T) {
@@ -22,6 +23,7 @@ func TestFailingReviewsReachTheNotifierAndTheMetrics(t *testing.T) {
 		log := slog.New(slog.NewTextHandler(&logged, nil))
 		doc := statetest.Document(t, filepath.Join(t.TempDir(), notificationsDocument))
 		s := &Service{metrics: metrics.New(""), notifier: notify.New(notify.Config{State: doc, Log: log})}
+		s.board = web.NewBoard(t.TempDir(), log)
 		p := newPublisher(&repository{service: s, log: log})
 
 		expired := condition.Of(condition.ReviewsStopped, "why", "HTTP 401")
