@@ -222,11 +222,11 @@ func TestWhatAReceiverGets(t *testing.T) {
 				f.act(func(n *Notifier) {
 					n.CheckEnvironments("abc", []string{"prod"})
 					s := halted
-					s.Name = "prod.example.com"
+					s.Name = prod
 					n.Observe(s)
 				})
 			},
-			want: []string{"repository warning", "prod.example.com halted RollHalted"},
+			want: []string{"repository warning", prod + " halted RollHalted"},
 		},
 		{
 			name:      "a receiver hears once that its environment does not exist",

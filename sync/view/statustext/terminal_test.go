@@ -92,7 +92,7 @@ func TestOneFailureOfHealthAndSyncIsDescribedOnce(t *testing.T) {
 	s := status.Status{Health: health.Unobserved(why, time.Time{}), Sync: status.Failed, Conditions: []condition.Condition{why}}
 
 	var b strings.Builder
-	if err := WriteCluster(&b, s, time.Time{}, NoColor); err != nil {
+	if err := WriteDetails(&b, s, time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 
