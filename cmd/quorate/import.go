@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/access"
 )
@@ -31,22 +32,27 @@ type importOptions struct {
 func importCommand() *cobra.Command {
 	opts := importOptions{}
 	cmd := &cobra.Command{
-		Use:     "import --state-store s3://BUCKET/PREFIX --cluster NAME",
+		Use:     "import CLUSTER --state-store s3://BUCKET/PREFIX",
 		Short:   "Export the manifests of an existing kops cluster",
-		Example: "  quorate import --state-store s3://state.example.com --cluster ha.example.com --dir clusters",
+		Example: "  quorate import ha.example.com --state-store s3://state.example.com --dir clusters",
 		Long: `Export the manifests of an existing cluster from its kops state store into a
 folder named after the cluster, without the defaults that kops fills in. Nothing
 in the state store or in AWS is changed, and keys and secrets are not read.
 
 Exits 1 if the manifests need a correction; the files are still written.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return opts.run(cmd.Context(), cmd) },
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				opts.name = args[0]
+			}
+			return opts.run(cmd.Context(), cmd)
+		},
 	}
 
 	flags := cmd.Flags()
 	flags.StringVar(&opts.store, "state-store", "",
 		"state store: s3://bucket/prefix, or a folder with a copy of one (default $KOPS_STATE_STORE)")
-	flags.StringVar(&opts.name, "cluster", "", "cluster to import (default $KOPS_CLUSTER_NAME; without either, list them)")
+	flags.StringVar(&opts.name, "cluster", "", "same as CLUSTER (default $KOPS_CLUSTER_NAME; without either, list them)")
 	flags.StringVar(&opts.dir, "dir", ".", "folder in which to create the cluster's folder")
 	flags.StringVar(&opts.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"),
 		"region in which to look up the bucket's location")
@@ -56,6 +62,13 @@ Exits 1 if the manifests need a correction; the files are still written.`,
 	flags.StringSliceVar(&opts.overrides, "lifecycle-overrides", nil,
 		"lifecycle overrides that you use with kops update cluster, such as IAMRole=ExistsAndWarnIfChanges "+
 			"(default: $KOPS_LIFECYCLE_OVERRIDES)")
+
+	cli.AddCheck(cmd, func() error {
+		if opts.store == "" && os.Getenv("KOPS_STATE_STORE") == "" {
+			return errors.New("--state-store is required: s3://bucket/prefix, or a folder; or set KOPS_STATE_STORE")
+		}
+		return nil
+	})
 	return cmd
 }
 
@@ -85,9 +98,6 @@ func (o importOptions) lifecycleOverrides() (string, error) {
 func (o importOptions) run(ctx context.Context, cmd *cobra.Command) error {
 	o.store = cmp.Or(o.store, os.Getenv("KOPS_STATE_STORE"))
 	o.name = cmp.Or(o.name, os.Getenv("KOPS_CLUSTER_NAME"))
-	if o.store == "" {
-		return errors.New("--state-store is required: s3://bucket/prefix, or a folder; or set KOPS_STATE_STORE")
-	}
 
 	overrides, err := o.lifecycleOverrides()
 	if err != nil {

@@ -388,7 +388,7 @@ func (sh *statusHarness) getLocalStatus() status.Status {
 func formatCommands(flags string, s status.Status) string {
 	var table, details strings.Builder
 	s.Commit = ""
-	_ = statustext.WriteTable(&table, []status.Status{s}, time.Now())
+	_ = statustext.WriteTable(&table, []status.Status{s}, time.Now(), statustext.NoColor)
 	_ = findings.WriteBrief(&details, findings.NewReport(s, time.Now()), findings.NoColor)
 	_, row, _ := strings.Cut(table.String(), "\n")
 	_, text, _ := strings.Cut(strings.TrimSpace(details.String()), "\n")
@@ -448,15 +448,18 @@ func (sh *statusHarness) checkLocally() findings.Report {
 // --server. The command gets its reports from the same two calls, and exits with their ExitCode.
 func (sh *statusHarness) compareVerdicts(s scenario, local findings.Report) {
 	sh.t.Helper()
-	verdict, exitCode := health.VerdictHealthy, 0
-	if s.verdict != "" {
-		verdict, exitCode = s.verdict, 1
-	}
-
 	for command, report := range map[string]findings.Report{
 		"check":          local,
 		"check --server": findings.NewReport(sh.getServerStatus(), time.Now()),
 	} {
+		verdict, exitCode := health.VerdictHealthy, 0
+		switch {
+		case s.verdict != "":
+			verdict, exitCode = s.verdict, 1
+		case report.Count(findings.Failure) > 0: // --server runs no checks
+			verdict, exitCode = "at risk", 1
+		}
+
 		got, _, _ := strings.Cut(report.SummaryLine(findings.NoColor), ";")
 		if want := sh.name + " is " + string(verdict); got != want {
 			sh.t.Errorf("%s: %s says %q, want %q", s.name, command, got, want)
@@ -558,6 +561,7 @@ var volatilePatterns = []struct {
 	{regexp.MustCompile(`AWS refused \w+: (ServiceUnavailable: [^(\n]*\.)( \(and \d+ more\))?`), "AWS refused CALL: ${1}"},
 	// Which timeout expires first depends on whether a connection was open when the cluster became unreachable.
 	{regexp.MustCompile(`net/http: TLS handshake timeout|the Kubernetes API did not answer within DURATION|http2: client connection lost`), "TIMEOUT"},
+	{regexp.MustCompile(`/tmp/\S+…`), "DIR…"},
 	{regexp.MustCompile(`/tmp/\S+/\d{3}`), "DIR"},
 }
 

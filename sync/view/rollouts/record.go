@@ -72,8 +72,8 @@ type Record struct {
 	Started time.Time `json:"started,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
 
-	// Instances is the total number of instances to replace, and Replaced the number that are terminated. Remaining has the IDs
-	// of the others.
+	// Instances is the total number of instances to replace, and Replaced how many fewer are outdated now. Remaining has the IDs
+	// of the outdated ones.
 	Instances int      `json:"instances"`
 	Replaced  int      `json:"replaced"`
 	Remaining []string `json:"remaining,omitempty"`
@@ -124,8 +124,15 @@ type Reason struct {
 	Code      condition.Code      `json:"code,omitempty"`
 	MessageID condition.MessageID `json:"messageID,omitempty"`
 	About     string              `json:"about,omitempty"`
+	Who       condition.Actor     `json:"who,omitempty"`
 	Message   string              `json:"message"`
 	Remedy    string              `json:"remedy,omitempty"`
+}
+
+// Describe returns the fields of the reason. It leaves out the label of a halt, which the record's state repeats.
+func (r Reason) Describe(cluster string) condition.Description {
+	texts := condition.Sentences{Cause: strings.TrimPrefix(r.Message, "halted: "), Remedy: r.Remedy}
+	return condition.Condition{MessageID: r.MessageID, Who: r.Who, Decoded: &texts}.Describe(cluster)
 }
 
 // A Quorum is how many voting members of an etcd cluster were healthy.

@@ -29,6 +29,7 @@ var templateFuncs = template.FuncMap{
 	"outcome":         formatStepOutcome,
 	"margins":         formatMargins,
 	"missingVolumes":  describeMissingVolumes,
+	"count":           status.FormatCount,
 	"short":           shortHash,
 	"zoneLossColumns": zoneloss.Columns,
 	"splitAtGuide":    splitAtGuide,

@@ -197,6 +197,18 @@ components:
         lastChange:
           description: The commit that has last changed its manifests, if that is known
           allOf: [{$ref: "#/components/schemas/Commit"}]
+        groups:
+          type: array
+          description: The instances of each InstanceGroup, also those of the control plane
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, wanted]
+            properties:
+              name: {type: string}
+              wanted: {type: integer}
+              upToDate: {type: integer, description: Missing if there is no plan}
+              ready: {type: integer, description: Missing if the nodes could not be read}
         controlPlane: {type: array, items: {$ref: "#/components/schemas/Node"}}
         workers:
           type: array
@@ -280,7 +292,7 @@ components:
           description: Only for the newest rollout
           items: {type: object, required: [resource], properties: {resource: {type: string}, field: {type: string}, old: {type: string}, new: {type: string}}}
         state: {type: string, enum: [waiting, in progress, paused, blocked, halted, succeeded, superseded]}
-        reason: {type: object, required: [message], properties: {code: {type: string}, messageID: {type: string}, about: {type: string}, message: {type: string}, remedy: {type: string}}}
+        reason: {type: object, required: [message], properties: {code: {type: string}, messageID: {type: string}, about: {type: string}, who: {type: string}, message: {type: string}, remedy: {type: string}}}
         created: {type: string, format: date-time}
         started: {type: string, format: date-time}
         ended: {type: string, format: date-time}
@@ -325,6 +337,8 @@ components:
       required: [what, code]
       properties:
         what: {type: string}
+        reason: {type: string, description: The first sentence of the cause}
+        details: {type: string, description: The rest of the cause}
         cause: {type: string, description: "`what` without the remedy, which is in `action`"}
         code: {type: string, description: "docs/reference/conditions.md has them"}
         messageID: {type: string, description: Which of the code's messages this is. It can change between releases}
@@ -347,6 +361,7 @@ components:
         commit: {$ref: "#/components/schemas/Commit"}
         problems: {type: array, items: {type: string}, description: What keeps manifests of the commit from being applied}
         warning: {$ref: "#/components/schemas/Warning"}
+        reviewWarning: {$ref: "#/components/schemas/Warning"}
     Run:
       type: object
       additionalProperties: false
