@@ -49,11 +49,11 @@ func (g Group) ActiveInstances() []GroupInstance {
 // An Instance is an EC2 instance of the control plane.
 type Instance struct {
 	ID string
-	// Version is the launch template version that it was launched from, and Image its AMI.
-	Version, Image string
-	Launched       time.Time
-	Zone           string
-	Address        netip.Addr
+	// Version is the launch template version that it was launched from.
+	Version  string
+	Launched time.Time
+	Zone     string
+	Address  netip.Addr
 
 	// Leaving is when Quorate began to take the instance out of service; zero if it has not.
 	Leaving time.Time

@@ -28,7 +28,7 @@ func failingNode(age time.Duration, change ...func(*input.ControlPlaneGroup)) in
 	m := input.ControlPlaneGroup{
 		Group:         input.Group{Ref: group, Now: now, Digest: "new", Desired: 1, Version: "7", Spec: health.InstanceSpec{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
 		Zone:          "b",
-		Instances:     []actual.Instance{{ID: "i-new", Version: "7", Image: "ami-7", Launched: now.Add(-age)}},
+		Instances:     []actual.Instance{{ID: "i-new", Version: "7", Launched: now.Add(-age)}},
 		Problems:      []condition.Condition{condition.Of(condition.EtcdMemberUnhealthy, "member", "b", "etcd", "main", "why", "")},
 		OtherVersions: []string{"c runs version 4"},
 		HealthChecks:  []health.Check{{Name: "etcd", Result: health.CheckFailed, Reason: "its member is unhealthy"}, {Name: "load balancer", Result: health.CheckFailed, Reason: "it is unhealthy at the API"}},
@@ -68,7 +68,7 @@ func terminationStarted(m *input.ControlPlaneGroup) {
 }
 
 func haltedAt7(m *input.ControlPlaneGroup) {
-	m.Marks = m.Marks.WithHalt(groupstatus.Halt{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"})
+	m.Marks = m.Marks.WithHalt(groupstatus.Halt{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6"})
 }
 
 func launches6(m *input.ControlPlaneGroup) { m.Version = "6" }
@@ -185,7 +185,7 @@ func TestNodeNextAction(t *testing.T) {
 			action.VerbWait, "vol-1", "may write to it", condition.Operator},
 
 		{"the first instance of a new template gets its time", failingNode(14*time.Minute, rolledFrom6), "", "", "", ""},
-		{"then the roll halts", failingNode(16*time.Minute, rolledFrom6), action.VerbHalt, "i-new", "b did not recover within 15 min with template version 7 (image ami-7) (member b of etcd main is unhealthy); the rollout halts", condition.Service},
+		{"then the roll halts", failingNode(16*time.Minute, rolledFrom6), action.VerbHalt, "i-new", "b did not recover within 15 min with template version 7: member b of etcd main is unhealthy; the rollout halts", condition.Service},
 		{"but not on one word", failingNode(16*time.Minute, rolledFrom6, onlyEtcdFails), action.VerbWait, "i-new", "One failed check is not enough to replace it", condition.Operator},
 		{"a retry replaces the instance that has failed", failingNode(time.Hour, rolledFrom6, func(m *input.ControlPlaneGroup) { m.Trial.RetriedAt = now }),
 			action.VerbTerminate, "i-new", "it is terminated", condition.Service},
@@ -195,7 +195,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"after its time", failingNode(0, rolledFrom6, launchFails(14*time.Minute, noCapacityMessage)), action.VerbWait, "", "has failed to launch instances for 14 min", condition.AWS},
 		{"the group steps back first", failingNode(time.Hour, rolledFrom6, haltedAt7), action.VerbRollBackGroup, "", "rolls back to version 6", condition.Service},
 		{"then its instance is ended", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6), action.VerbTerminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
-		{"but not if it came back late", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, nodeRecovered), action.VerbWait, "", "(image ami-7); it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
+		{"but not if it came back late", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, nodeRecovered), action.VerbWait, "", "version 7; it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
 		{"the old one gets its time again", failingNode(time.Minute, rolledFrom6, haltedAt7, launches6, instanceOf6), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
 		{"but not for ever", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6), action.VerbRecordUnhealthy, "i-new", "its node of version 6 is not healthy either: member b", condition.Author},
 		{"then it is repaired as in any zone", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, markedUnhealthy(16*time.Minute, "i-new")), action.VerbTerminate, "i-new", "it is terminated", condition.Service},
@@ -206,7 +206,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"nor is a template that keeps returning", failingNode(time.Hour, rolledFrom6, haltedAt7, rolledBackThrice), action.VerbWait, "", "keeps returning", condition.Author},
 		{"a group that stepped back gets time for any instance", failingNode(time.Minute, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
 		{"one word does not end the bad instance", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "until a second health check fails", condition.Author},
-		{"then people are told", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, nodeRecovered), action.VerbWait, "", "halted: the control plane in b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: ", condition.Author},
+		{"then people are told", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, nodeRecovered), action.VerbWait, "", "halted: the control plane in b did not recover within 15 min with template version 7; the group runs version 6 again, c runs version 4; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: ", condition.Author},
 		{"a group that never had a good one stays", failingNode(time.Hour, haltedAt7, noLastGoodVersion, nodeRecovered), action.VerbWait, "", "there is none to roll back to", condition.Author},
 		{"a volume is let go of all the same", failingNode(6*time.Minute, haltedAt7, launches6, instanceOf6, volumeOnOldInstance("terminated", "attached")), action.VerbDetach, "vol-1", "it is detached", condition.Service},
 

@@ -74,7 +74,7 @@ func (s scenario) applyAdvice(n input.ControlPlaneGroup, a action.Advice) scenar
 			delete(s.tags, key)
 		}
 	case action.VerbHalt:
-		s.tags[topology.TagHalted] = rollout.Record{}.HaltMark(input.Cluster{}, n.Group, a.Instance, "ami-7").String()
+		s.tags[topology.TagHalted] = rollout.Record{}.HaltMark(input.Cluster{}, n.Group, a.Instance).String()
 		s.halts++
 	case action.VerbRollBackGroup:
 		s.pinned = n.Marks.Halt.LastGoodVersion
@@ -134,7 +134,7 @@ func TestRolloutHaltsOnceAndRollsBackOnce(t *testing.T) {
 	advised := checkAllSequences(t, started, 5, func(s scenario, n input.ControlPlaneGroup, a action.Advice) []rule {
 		last := s.instanceHistory[len(s.instanceHistory)-1]
 		failing, unverified := last == 'x' || last == 'p', s.halts == 0 && !strings.Contains(s.history, "w")
-		halt := groupstatus.Halt{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
+		halt := groupstatus.Halt{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6"}
 		return []rule{
 			{"a template that never worked halts as soon as its time is over and two witnesses agree", (a.Verb == action.VerbHalt) != (unverified && failing && len(s.history) > 1)},
 			{"no instance is ended while its template is on trial", a.Verb == action.VerbTerminate && unverified},

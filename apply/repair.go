@@ -176,17 +176,12 @@ func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *
 }
 
 func (e *executor) haltRollout(ctx context.Context, group input.Group, advice action.Advice, out *Outcome) error {
-	image, err := e.reader.ImageOf(ctx, e.in.Bindings[group.Want.LaunchTemplate], group.Version)
-	if err != nil {
-		return fmt.Errorf("find the image that has failed: %w", err)
-	}
-
 	if group.Refusal != "" {
 		// The halt matters more than its explanation.
 		_ = e.recorder.Update(ctx, func(s *rollout.State) { s.Record.RecordRefusal(group.Ref, group.Refusal) })
 	}
 
-	mark := e.in.Rollout.Record.HaltMark(e.in.Cluster, group, advice.Instance, image)
+	mark := e.in.Rollout.Record.HaltMark(e.in.Cluster, group, advice.Instance)
 	mark.KeepsNodes = advice.KeepsNodes
 	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
 }

@@ -207,7 +207,7 @@ var (
 
 	GroupScaledDown = CodeWorkersMissing.define("GroupScaledDown", message{
 		actor:  Operator,
-		text: "{group} has been scaled down in AWS: it has {count} instances, and its minSize is {least}",
+		text:   "{group} has been scaled down in AWS: it has {count} instances, and its minSize is {least}",
 		remedy: "commit the lower minSize, or do what the sync status says: end the pause, or confirm the correction",
 		explanation: "The group's minimum size in AWS is below the one that was last applied. Quorate raises it again, without waiting " +
 			"for a window, unless the cluster is paused or only reports drift.",

@@ -219,7 +219,7 @@ var (
 	SubnetFull = CodeAddressesUnavailable.define("SubnetFull", message{
 		actor:       Author,
 		text:        "{available}, and {needed}; {do}",
-		remedy:      "free some addresses, or use a larger subnet",
+		remedy:      "free some addresses, or move the group to a new, larger subnet",
 		explanation: "Instances, load balancers and NAT gateways each need IP addresses in a subnet.",
 	})
 

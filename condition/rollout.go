@@ -239,7 +239,7 @@ var (
 
 	RollHalts = CodeRollingBack.define("RollHalts", message{
 		actor:       Service,
-		text:        "{where} did not recover within {limit} with template version {version}{image} ({why}); the rollout halts",
+		text:        "{where} did not recover within {limit} with template version {version}: {why}; the rollout halts",
 		explanation: "The group rolls back to the last launch template version that worked.",
 	})
 )

@@ -151,7 +151,6 @@ func instanceOf(found ec2types.Instance) actual.Instance {
 	return actual.Instance{
 		ID:               aws.ToString(found.InstanceId),
 		Version:          tag(tagTemplateVersion),
-		Image:            aws.ToString(found.ImageId),
 		Launched:         aws.ToTime(found.LaunchTime),
 		Zone:             aws.ToString(valueOrZero(found.Placement).AvailabilityZone),
 		Address:          address,

@@ -80,6 +80,7 @@ func assess(observed evidence, previous Report) Report {
 
 	a.checkGroupSizes()
 	a.checkPoolSizes()
+	a.excuseChurn()
 	if a.canReadKubernetes() {
 		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
 	}

@@ -87,7 +87,6 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 		"where", seen.where,
 		"limit", group.ReadyLimit(),
 		"version", group.Version,
-		"image", formatImageID(failure.image),
 		"why", failure.why,
 	)
 	return action.Advice{
@@ -109,7 +108,6 @@ func haltForWorkload(group input.Group) action.Advice {
 		"where", group.Health.Workload,
 		"limit", group.ReadyLimit(),
 		"version", group.Version,
-		"image", "",
 		"why", group.Health.HaltCause,
 	)
 	return action.Advice{Verb: action.VerbHalt, Rule: "health-regressed", KeepsNodes: true, Reason: reason}
@@ -120,8 +118,8 @@ type templateFailure struct {
 	rule  string
 	why   string
 	since time.Time
-	// instance and image are the IDs of the failed instance and of its AMI, as far as they are known.
-	instance, image string
+	// instance is the ID of the failed instance, if that is known.
+	instance string
 }
 
 // findTemplateFailure applies the first rule that matches. A launch failure comes first, because it needs no instance, and so no
@@ -141,7 +139,6 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 			why:      seen.failedChecks,
 			since:    group.Trial.ReadySince(seen.instance.Launched),
 			instance: seen.instance.ID,
-			image:    seen.instance.Image,
 		}, true
 
 	case group.Health.Overdue != "": // most new nodes are not Ready, or fail their critical pods or load balancers
@@ -150,7 +147,6 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 			why:      group.Health.Overdue,
 			since:    group.Health.Since,
 			instance: seen.instance.ID,
-			image:    seen.instance.Image,
 		}, true
 
 	case seen.lateCanary.ID != "":
@@ -252,12 +248,4 @@ func workerEvidence(group input.WorkerGroup) evidence {
 	// Even an instance that was launched now would be late.
 	seen.isTrialOver = group.IsLate(group.Now)
 	return seen
-}
-
-// formatImageID returns " (image ID)", or "" if the ID is unknown.
-func formatImageID(id string) string {
-	if id == "" {
-		return ""
-	}
-	return " (image " + id + ")"
 }

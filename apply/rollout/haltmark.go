@@ -24,7 +24,7 @@ const addonHashBytes = 2
 
 // HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
 // that cannot be undone gets no version to roll back to, unless it has never launched an instance.
-func (r Record) HaltMark(in input.Cluster, group input.Group, instance, image string) groupstatus.Halt {
+func (r Record) HaltMark(in input.Cluster, group input.Group, instance string) groupstatus.Halt {
 	// While the manifests have to wait, they may have other addons than those that the rollout has installed.
 	installed := in.Have()
 	if appliesManifests(in, group.Ref) {
@@ -37,7 +37,6 @@ func (r Record) HaltMark(in input.Cluster, group input.Group, instance, image st
 		At:        group.Now,
 		Instance:  instance,
 		Version:   group.Version,
-		Image:     image,
 		Digest:    current.Template,
 		Manifests: hashAttemptedManifests(in, group.Ref, group.Marks.RolledFrom),
 		Addons:    hashAddons(installed, addons[:min(len(addons), maxHaltAddons)]),

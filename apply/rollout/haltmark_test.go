@@ -132,7 +132,7 @@ func TestHasFix(t *testing.T) {
 		} {
 			t.Run(name+" "+when, func(t *testing.T) {
 				atHalt.Topology = attempt.Want
-				halt := Record{Addons: map[string]Addon{"coredns": {}}}.HaltMark(atHalt, group, "i-1", "ami-1")
+				halt := Record{Addons: map[string]Addon{"coredns": {}}}.HaltMark(atHalt, group, "i-1")
 
 				if got := HasFix(in, ref, halt); got != tc.want {
 					t.Errorf("HasFix() = %t, want %t", got, tc.want)
@@ -156,7 +156,7 @@ func TestARevertThatWasMarkedButNotWrittenEndsTheHalt(t *testing.T) {
 	in.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: {RolledFrom: from}}
 	in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{good.template().Ref(): {"1": {Digest: from.Digest}}}
 
-	halt := Record{}.HaltMark(in, input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: in.MarksOf(ref)}, "i-1", "ami-1")
+	halt := Record{}.HaltMark(in, input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: in.MarksOf(ref)}, "i-1")
 	if !HasFix(in, ref, halt) {
 		t.Error("the revert does not end the halt")
 	}

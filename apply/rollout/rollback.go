@@ -205,8 +205,8 @@ func waitWhileHalted(group input.Group, where, state string) action.Advice {
 // that cause, to fit into a commit status.
 func describeHalt(group input.Group, where string) condition.Long {
 	halt := group.Marks.Halt
-	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s",
-		where, printable.Duration(group.ReadyLimit()), halt.Version, formatImageID(halt.Image))
+	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s",
+		where, printable.Duration(group.ReadyLimit()), halt.Version)
 	if halt.Refused == halt.Version && halt.Refused != "" {
 		summary = fmt.Sprintf("halted: AWS refuses template version %s for %s", halt.Version, where)
 	}

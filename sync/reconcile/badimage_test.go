@@ -61,7 +61,7 @@ func TestStatusExplainsABadImageUntilACommitFixesIt(t *testing.T) {
 		}
 
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
-		halted := "halted: the control plane in us-east-1a did not recover within 15 min with template version 2 (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: retry-…"
+		halted := "halted: the control plane in us-east-1a did not recover within 15 min with template version 2: instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: retry-…"
 		n.wantReported(halted)
 		n.wantStatusText("halted,", `Cluster:    ha.example.com
 Operation:  rollout, halted by the change of commit …
@@ -70,7 +70,7 @@ Sync:       Blocked
   halted: the control plane in us-east-1a did not recover within 15 min with template version 2
     who must act: author; since … (… min); code: RollHalted
     next: revert the change, fix it, or set quorate.dev/confirm: retry-…
-    details: (image …): instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced
+    details: instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced
 `)
 
 		n.commitManifest(newestImage, "newest")

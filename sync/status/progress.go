@@ -65,10 +65,16 @@ func (in Input) countGroups() (groups []GroupProgress) {
 
 // countInstances counts the running instances of a group. All of them count as wanted.
 func (in Input) countInstances(group topology.Ref) GroupProgress {
-	outgoing := map[string]bool{}
+	isOutdated := map[string]bool{}
 	if i := slices.IndexFunc(in.Rollout.Stages, func(s render.Stage) bool { return s.Group == group }); i >= 0 {
 		for _, instance := range in.Rollout.Stages[i].Instances {
-			outgoing[instance.ID] = true
+			isOutdated[instance.ID] = true
+		}
+	}
+
+	for _, lost := range in.Plan.LostSettings {
+		for _, id := range lost.Instances {
+			isOutdated[id] = true
 		}
 	}
 
@@ -79,7 +85,7 @@ func (in Input) countInstances(group topology.Ref) GroupProgress {
 		}
 
 		running++
-		if !outgoing[instance.ID] && !in.Plan.IsHeld(instance) {
+		if !isOutdated[instance.ID] && !in.Plan.IsHeld(instance) {
 			upToDate++
 		}
 		isWorkingBastion := instance.Role == topology.Bastion && instance.InService()

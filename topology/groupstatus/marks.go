@@ -143,8 +143,8 @@ func (w *WayBack) fields() []topology.TagField {
 // A Halt is the value of [topology.TagHalted].
 type Halt struct {
 	At time.Time
-	// Version is the launch template version that has failed. Digest, Image and Instance are its digest, its AMI and its instance.
-	Version, Digest, Image, Instance string
+	// Version is the launch template version that has failed. Digest and Instance are its digest and its instance.
+	Version, Digest, Instance string
 	// Manifests are those that have failed. Addons has a hash of each addon that the rollout has changed, separated by commas.
 	Manifests ManifestDigests
 	Addons    string
@@ -171,7 +171,6 @@ func (h *Halt) fields() []topology.TagField {
 		{Key: "instance", Value: &h.Instance},
 		{Key: "version", Value: &h.Version},
 		{Key: "good", Value: &h.LastGoodVersion},
-		{Key: "image", Value: &h.Image},
 		{Key: "count", Value: &h.Count},
 		{Key: "refused", Value: &h.Refused},
 		{Key: "spec", Value: &h.Manifests.Spec},

@@ -24,7 +24,6 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 			At:           now,
 			Version:      "10000",
 			Digest:       "0123456789ab",
-			Image:        "ami-0123456789abcdef0",
 			Instance:     "i-0123456789abcdef0",
 			Manifests:    ManifestDigests{Spec: "01234567", Boot: "89abcdef"},
 			Addons:       addons,
@@ -52,7 +51,7 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 	}
 	stored := topology.Tags{
 		"quorate.dev/halted": at + " for=0123456789ab addons=" + addons + " instance=i-0123456789abcdef0 version=10000" +
-			" image=ami-0123456789abcdef0 count=3 refused=9999 spec=01234567 boot=89abcdef irreversible=true",
+			" count=3 refused=9999 spec=01234567 boot=89abcdef irreversible=true",
 		"quorate.dev/rolled-from": at + " for=d1 version=6 limit=1h0m0s accepted=7 copy=8 launch=l1 spec=s1 boot=b1" +
 			" restores=mixed,subnets irreversible=true held=true",
 		"quorate.dev/ended":     at + " for=d1 instance=i-1 count=3",

@@ -9,8 +9,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"regexp"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -92,9 +90,6 @@ func loadState(doc *state.Document, log *slog.Logger) savedState {
 	return saved
 }
 
-// imageAside matches the image that the cause of a halt names, whatever has changed.
-var imageAside = regexp.MustCompile(` \(image ami-\w+\)`)
-
 // describe returns the fields of the notice. One that is not about a condition has only a reason, which may be long.
 func (n Notice) describe() condition.Description {
 	if n.MessageID == "" {
@@ -102,9 +97,6 @@ func (n Notice) describe() condition.Description {
 	}
 
 	texts := condition.Sentences{Cause: n.Sentence, Remedy: n.Remedy}
-	if n.Rollout.Change != "" && !strings.Contains(n.Rollout.Change, "image") {
-		texts.Cause = imageAside.ReplaceAllString(texts.Cause, "")
-	}
 	return condition.Condition{MessageID: n.MessageID, Who: n.Who, Decoded: &texts}.Describe(n.Cluster)
 }
 

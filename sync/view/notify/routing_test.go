@@ -271,7 +271,7 @@ func TestAHaltIsNotifiedAsFields(t *testing.T) {
 		Kind:      status.EventHalted,
 		MessageID: condition.RollHalted,
 		Who:       condition.Author,
-		Sentence:  "halted: autoscaling-group/nodes.ha.example.com did not recover (image ami-0a): no node joined",
+		Sentence:  "halted: autoscaling-group/nodes.ha.example.com did not recover: no node joined",
 		Remedy:    "revert the change",
 		Rollout:   Rollout{Change: "change machineType of group nodes"},
 	}
