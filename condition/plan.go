@@ -24,10 +24,12 @@ var (
 	BastionSubnets = CodeChangeForbidden.define("BastionSubnets", message{
 		actor: Author,
 		text:  "the bastion's load balancer would leave one of its subnets, whose address clients may use; {do}",
-		remedy: "keep that subnet and its type in the Cluster's subnets, and give a new subnet in its zone the same type and a name " +
-			"that sorts later",
-		explanation: "No field lists the subnets of this load balancer. kops chooses one in each zone, by type and then by name.",
+		remedy: "keep that subnet, its type and the control plane's subnets, and give a new subnet in its zone the same type and a " +
+			"name that sorts later",
+		explanation: "No field lists the subnets of this load balancer. kops chooses one in each zone: by type, then one of the " +
+			"control plane, and then by name.",
 	})
+
 	ClassicDeprecated = CodeChangeForbidden.define("ClassicDeprecated", message{
 		actor: Author,
 		text:  "the API uses a network load balancer, and kops has deprecated Classic ones; {do}",
@@ -37,18 +39,20 @@ var (
 	})
 
 	ClassicImmutable = CodeChangeForbidden.define("ClassicImmutable", message{
-		actor:       Author,
-		text:        "AWS cannot change it on a Classic load balancer without closing the port; {do}",
-		remedy:      "restore api.loadBalancer.{field}, or set api.loadBalancer.class: Network to migrate without API downtime",
-		explanation: "API clients would lose their connections.",
+		actor:  Author,
+		text:   "AWS cannot change it on a Classic load balancer without closing the port; {do}",
+		remedy: "restore api.loadBalancer.{field}",
+		explanation: "API clients would lose their connections. A cluster with a hosted zone can migrate to a network load balancer " +
+			"instead, with api.loadBalancer.class: Network.",
 	})
 
 	ClassicWithoutDNS = CodeChangeForbidden.define("ClassicWithoutDNS", message{
 		actor: Author,
 		text: "without DNS, clients and nodes reach the API at the Classic load balancer's address, which a network load " +
 			"balancer cannot take over; {do}",
-		remedy:      "give the cluster DNS records (topology.dns) first, or restore api.loadBalancer.class: Classic",
-		explanation: "The migration to a network load balancer is refused, because clients and nodes would keep using the old address.",
+		remedy: "restore api.loadBalancer.class and topology.dns",
+		explanation: "Clients and nodes would keep using the old address. A cluster with a hosted zone can migrate first, and give up " +
+			"its DNS records afterwards. Migrate a gossip cluster with kops, and import it again.",
 	})
 
 	ClusterDomainMoved = CodeChangeForbidden.define("ClusterDomainMoved", message{
@@ -89,10 +93,11 @@ var (
 	})
 
 	EtcdMemberRenamed = CodeChangeForbidden.define("EtcdMemberRenamed", message{
-		actor:       Author,
-		text:        "etcd member {member} cannot be renamed, because its volume is tagged with that name; {do}",
-		remedy:      "restore name: {member} in etcdMembers; it can keep that name in another zone or instance group",
-		explanation: "With a different name, its instance would wait for a volume that does not exist.",
+		actor:  Author,
+		text:   "etcd member {member} cannot be renamed, because its volume is tagged with that name; {do}",
+		remedy: "restore name: {member} in etcdMembers",
+		explanation: "With a different name, its instance would wait for a volume that does not exist. One of three or more members " +
+			"can move to another zone or instance group under its old name.",
 	})
 
 	EtcdScaleDown = CodeChangeForbidden.define("EtcdScaleDown", message{
@@ -103,16 +108,16 @@ var (
 	})
 
 	EtcdVolumeReassigned = CodeChangeForbidden.define("EtcdVolumeReassigned", message{
-		actor:       Author,
+		actor:       Operator,
 		text:        "an etcd volume cannot be reassigned to another member; {do}",
-		remedy:      "restore the member's name in etcdMembers, or add a new member there, which gets its own volume",
-		explanation: "The volume contains the data of its current member.",
+		remedy:      "restore the volume's tags Name and k8s.io/etcd/* in EC2",
+		explanation: "These tags name different members, so one was changed outside Git. The volume contains the data of only one.",
 	})
 
 	KubernetesDowngrade = CodeChangeForbidden.define("KubernetesDowngrade", message{
 		actor:       Author,
 		text:        "Kubernetes cannot be downgraded from {from} to {to}; {do}",
-		remedy:      "set kubernetesVersion back to 1.{minor}",
+		remedy:      "set kubernetesVersion back to {from}",
 		explanation: "An older API server may be unable to read what a newer one stored. See the Kubernetes version skew policy.",
 	})
 
@@ -127,8 +132,8 @@ var (
 	LoadBalancerSubnets = CodeChangeForbidden.define("LoadBalancerSubnets", message{
 		actor: Author,
 		text:  "the API's load balancer would leave one of its subnets or change its address there, which clients may use; {do}",
-		remedy: "list the subnets that it has now in api.loadBalancer.subnets, each with the privateIPv4Address or allocationId " +
-			"that it had, if any",
+		remedy: "keep the subnets that it has now, and list them in api.loadBalancer.subnets, each with the privateIPv4Address or " +
+			"allocationId that it had, if any",
 		explanation: "Without api.loadBalancer.subnets, kops chooses one subnet in each zone, and may prefer one that was just added.",
 	})
 
@@ -143,7 +148,7 @@ var (
 		actor: Author,
 		text:  "the node of {group} runs the members {members}, and they can only move together; {do}",
 		remedy: "in etcdMembers, give all of them an instanceGroup in one zone: either {group} with other subnets, or a new " +
-			"InstanceGroup",
+			"InstanceGroup that replaces it",
 		explanation: "In a zone with several control-plane nodes, any of them may have attached a member's volume.",
 	})
 
@@ -157,8 +162,8 @@ var (
 	PodRangeMoved = CodeChangeForbidden.define("PodRangeMoved", message{
 		actor:       Author,
 		text:        "nodes keep their pod CIDRs, and kube-controller-manager fails if one is outside the new range; {do}",
-		remedy:      "set podCIDR: {old}, or a range that contains it",
-		explanation: "The pod CIDR can only be expanded.",
+		remedy:      "set podCIDR: {old}",
+		explanation: "The pod CIDR can only be expanded, and must stay within nonMasqueradeCIDR.",
 	})
 
 	SecretsMoved = CodeChangeForbidden.define("SecretsMoved", message{
@@ -191,10 +196,11 @@ var (
 	})
 
 	SubnetImmutable = CodeChangeForbidden.define("SubnetImmutable", message{
-		actor:       Author,
-		text:        "AWS cannot change it on a subnet; {do}",
-		remedy:      "restore its {field} in subnets; or add a subnet with a new name, move the groups to it, and then remove this one",
-		explanation: "The zone and the ranges of a subnet are fixed when it is created.",
+		actor:  Author,
+		text:   "AWS cannot change it on a subnet; {do}",
+		remedy: "restore its {field} in subnets",
+		explanation: "The zone and the ranges of a subnet are fixed when it is created. You can add a subnet with a new name, and " +
+			"move workers to it. The old one must stay if a load balancer of the cluster is in it.",
 	})
 
 	VolumeImmutable = CodeChangeForbidden.define("VolumeImmutable", message{
@@ -221,16 +227,17 @@ var (
 	})
 
 	VPCRangeImmutable = CodeChangeForbidden.define("VPCRangeImmutable", message{
-		actor:       Author,
-		text:        "AWS cannot change the CIDR of a VPC; {do}",
-		remedy:      "restore networkCIDR, and list the new range in additionalNetworkCIDRs; or migrate to a new cluster",
-		explanation: "The primary CIDR of a VPC is fixed when it is created.",
+		actor:  Author,
+		text:   "AWS cannot change the CIDR of a VPC; {do}",
+		remedy: "restore networkCIDR",
+		explanation: "The primary CIDR of a VPC is fixed when it is created. For more addresses, list a range that does not overlap " +
+			"it in additionalNetworkCIDRs.",
 	})
 
 	WorkersBehindTLS = CodeChangeForbidden.define("WorkersBehindTLS", message{
 		actor:  Author,
 		text:   "workers would connect to port 443 of the load balancer, where sslCertificate blocks their client certificates; {do}",
-		remedy: "remove api.loadBalancer.sslCertificate, or use a hosted zone without api.loadBalancer.useForInternalApi",
+		remedy: "remove sslCertificate and sslPolicy from api.loadBalancer",
 		explanation: "Workers use the load balancer with useForInternalApi, and in a cluster without a hosted zone. They cannot use " +
 			"port 8443.",
 	})
@@ -244,7 +251,7 @@ var (
 	KubernetesSkips = CodeChangeNeedsSteps.define("KubernetesSkips", message{
 		actor:       Author,
 		text:        "Kubernetes upgrades one minor version at a time, and {from} to {to} spans {count}; {do}",
-		remedy:      "upgrade to 1.{next} first, and continue when all instances run it",
+		remedy:      "upgrade to a patch release of 1.{next} first, and continue when all instances run it",
 		explanation: "See the Kubernetes version skew policy.",
 	})
 
@@ -252,8 +259,9 @@ var (
 		actor: Author,
 		text: "etcd-manager can roll only to the next minor version; for any other it stops all members of etcd {etcd} and " +
 			"restores a backup; {do}",
-		remedy:      "set version: {old}, or the next minor version",
-		explanation: "The Kubernetes API would be down during the restore.",
+		remedy: "set version: {old} for {etcd} in etcdClusters",
+		explanation: "The Kubernetes API would be down during the restore. Upgrade one minor version at a time, as far as kops " +
+			"supports.",
 	})
 
 	IssuerChanged = CodeChangeNeedsSteps.define("IssuerChanged", message{
@@ -267,7 +275,7 @@ var (
 	MemberReplacementMixed = CodeChangeNeedsSteps.define("MemberReplacementMixed", message{
 		actor:       Author,
 		text:        "a member of etcd cannot be replaced by a commit that also {what}; {do}",
-		remedy:      "make the two changes in separate commits",
+		remedy:      "replace the member in a commit of its own, while the cluster runs",
 		explanation: "A new member can join only a running etcd cluster whose members all have the same version.",
 	})
 
@@ -280,10 +288,11 @@ var (
 	})
 
 	RangeNotFreeYet = CodeChangeNeedsSteps.define("RangeNotFreeYet", message{
-		actor:       Author,
-		text:        "it needs addresses of {other}, which is removed only at the end of the plan; {do}",
-		remedy:      "choose a free range, or remove {other} in one commit and add this in the next",
-		explanation: "Quorate creates new resources before it deletes old ones, and AWS does not allow overlapping CIDRs.",
+		actor:  Author,
+		text:   "it needs addresses of {other}, which is removed only at the end of the plan; {do}",
+		remedy: "choose a free range",
+		explanation: "Quorate creates new resources before it deletes old ones, and AWS does not allow overlapping CIDRs. If the " +
+			"cluster can run without the old range, you can remove it in one commit and reuse it in the next.",
 	})
 
 	StoppedCannotChange = CodeChangeNeedsSteps.define("StoppedCannotChange", message{

@@ -44,8 +44,8 @@ var (
 	TypeNotOffered = CodeLaunchRefused.define("TypeNotOffered", message{
 		actor:       Author,
 		text:        "AWS does not offer {types} in zone {zone}{elsewhere}; {do}",
-		remedy:      "choose another machineType, or other subnets",
-		explanation: "Not every zone has every instance type.",
+		remedy:      "choose another machineType",
+		explanation: "Not every zone has every instance type. Workers can also move to the subnets of other zones.",
 	})
 )
 
@@ -156,7 +156,7 @@ var (
 	IssuerBucketPrivate = CodePrerequisiteMissing.define("IssuerBucketPrivate", message{
 		actor:       Operator,
 		text:        "bucket {bucket} has ACLs disabled and no public policy, so AWS could not read the service account keys; {do}",
-		remedy:      "give the bucket a policy that allows s3:GetObject to all",
+		remedy:      "allow public policies in the bucket's Block Public Access settings, and add one that allows s3:GetObject to all",
 		explanation: "The documents in a discoveryStore must be readable without credentials.",
 	})
 

@@ -18,7 +18,7 @@ func checkVersionSkew(want, have string) condition.Condition {
 	case !toKnown || !fromKnown:
 		return condition.Condition{}
 	case to < from:
-		return condition.Of(condition.KubernetesDowngrade, "from", have, "to", want, "minor", from)
+		return condition.Of(condition.KubernetesDowngrade, "from", have, "to", want)
 	case to > from+1:
 		return condition.Of(condition.KubernetesSkips, "from", have, "to", want, "count", to-from, "next", from+1)
 	}

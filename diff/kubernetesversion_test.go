@@ -25,9 +25,9 @@ func TestKubernetesUpgradesOneMinorVersionAtATime(t *testing.T) {
 		{topology.ControlPlane, "1.33.1", "1.34.2", Roll, ""},
 		{topology.ControlPlane, "1.34.2", "1.34.5", Roll, ""},
 		{topology.ControlPlane, "1.34.5", "1.34.2", Roll, ""},
-		{topology.ControlPlane, "1.32.0", "1.34.2", Forbid, "1.32.0 to 1.34.2 spans 2; upgrade to 1.33 first"},
+		{topology.ControlPlane, "1.32.0", "1.34.2", Forbid, "1.32.0 to 1.34.2 spans 2; upgrade to a patch release of 1.33 first"},
 		{topology.ControlPlane, "1.34.2", "1.33.9", Forbid, "cannot be downgraded from 1.34.2 to 1.33.9"},
-		{topology.APIServer, "1.32.0", "1.34.2", Forbid, "upgrade to 1.33 first"},
+		{topology.APIServer, "1.32.0", "1.34.2", Forbid, "upgrade to a patch release of 1.33 first"},
 		{topology.Worker, "1.32.0", "1.34.2", Roll, ""},
 	} {
 		got := Policy{}.Between(newTopology(t, groupAtVersion(c.role, c.to)), newTopology(t, groupAtVersion(c.role, c.from)), nil).Changes
@@ -44,7 +44,7 @@ func TestOutdatedInstancesCannotSkipMinorVersion(t *testing.T) {
 		instance, group, want string
 		wantReason            string
 	}{
-		{"the group went ahead alone", topology.ControlPlane, "1.32.0", "1.33.1", "1.34.2", "instance i-1 still runs 1.32.0: Kubernetes upgrades one minor version at a time, and 1.32.0 to 1.34.2 spans 2; upgrade to 1.33 first"},
+		{"the group went ahead alone", topology.ControlPlane, "1.32.0", "1.33.1", "1.34.2", "instance i-1 still runs 1.32.0: Kubernetes upgrades one minor version at a time, and 1.32.0 to 1.34.2 spans 2; upgrade to a patch release of 1.33 first"},
 		{"the group is there already", topology.APIServer, "1.32.0", "1.34.2", "1.34.2", "instance i-1 still runs 1.32.0"},
 		{"the instances are younger", topology.ControlPlane, "1.35.0", "1.34.2", "1.34.2", "cannot be downgraded from 1.35.0 to 1.34.2"},
 		{"one step", topology.ControlPlane, "1.33.0", "1.33.0", "1.34.2", ""},

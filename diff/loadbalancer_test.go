@@ -32,7 +32,7 @@ func TestARefusedLoadBalancerNamesTheFieldToEdit(t *testing.T) {
 		"the bastion has no list of subnets": {
 			have:       network("bastion.example.com", "b", true),
 			want:       network("bastion.example.com", "apps-b", true),
-			wantRemedy: " in the Cluster's subnets",
+			wantRemedy: "keep that subnet",
 		},
 		"the API gets another type, and so other subnets": {
 			have:       network("api.example.com", "utility-b", false),
