@@ -80,7 +80,6 @@ func assess(observed evidence, previous Report) Report {
 
 	a.checkGroupSizes()
 	a.checkPoolSizes()
-	a.excuseChurn()
 	if a.canReadKubernetes() {
 		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
 	}

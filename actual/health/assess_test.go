@@ -143,15 +143,6 @@ func applied(group string, minimum int) change {
 	}
 }
 
-func twentyWorkers(o *evidence) {
-	for i := 3; i <= 20; i++ {
-		worker := o.Instances[3]
-		worker.ID = fmt.Sprint("w", i)
-		o.Instances = append(o.Instances, worker)
-		o.Nodes[worker.ID] = kube.Node{Name: worker.ID, Ready: true}
-	}
-}
-
 func onlyLeaderlessMemberAnswers(o *evidence) {
 	o.Etcd[0] = etcdEvidence{Quorum: Quorum{Name: "main", Voters: 3, Majority: 2}, Leaderless: true, Silent: 2, Unreachable: "timeout"}
 }
@@ -250,18 +241,6 @@ func TestAssess(t *testing.T) {
 		"a rollout begins after a failure":       {[]step{{terminate(0)}, {rolling, terminate(0)}}, "Degraded ControlPlaneNodeDown"},
 		"a second member fails in a rollout":     {[]step{{allYoung}, {allYoung, rolling, terminate(0, 1)}}, "Down QuorumLost 2 pending"},
 
-		"one of twenty workers has just failed": {
-			steps: []step{{twentyWorkers}, {twentyWorkers, notReady("w3")}},
-			want:  "Healthy 1 pending",
-		},
-		"it has not been replaced after five minutes": {
-			steps: []step{{twentyWorkers}, {twentyWorkers, notReady("w3")}, {twentyWorkers, notReady("w3"), after(5 * time.Minute)}},
-			want:  "Degraded WorkerDown",
-		},
-		"two of twenty workers have just failed": {
-			steps: []step{{twentyWorkers}, {twentyWorkers, notReady("w3", "w4")}},
-			want:  "Degraded WorkerDown",
-		},
 		"a group that was applied has been deleted": {
 			steps: []step{{applied("batch", 0)}},
 			want:  "Degraded GroupDeleted",

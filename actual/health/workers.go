@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -161,32 +160,6 @@ func (a *assessment) checkPoolSizes() {
 			a.addFinding(Degraded, finding)
 		}
 	}
-}
-
-const (
-	// churnShare is the share of the workers that a rollout also lets be NotReady: one in twenty.
-	churnShare = 20
-	// churnTime is how long Auto Scaling may take to notice a lost instance, and launch another. No notification is sent earlier.
-	churnTime = 5 * time.Minute
-)
-
-// excuseChurn gives a few lost workers the time to be replaced. A cluster of 500 Spot Instances loses one every few minutes, and would
-// otherwise never be Healthy.
-func (a *assessment) excuseChurn() {
-	failed := Report{Findings: a.findings[Degraded]}.CountFailedWorkers()
-	if failed*churnShare > a.countWantedWorkers() {
-		return
-	}
-
-	var lasting []condition.Condition
-	for _, finding := range a.findings[Degraded] {
-		if IsAboutWorkers(finding) && a.isWithin(churnTime, finding) && !a.wasReported(finding) {
-			a.addPending(finding)
-		} else {
-			lasting = append(lasting, finding)
-		}
-	}
-	a.findings[Degraded] = lasting
 }
 
 // checkReadyCounts adds a finding for each worker group that stays short of Ready nodes. The other checks miss a group whose

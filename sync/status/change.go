@@ -89,7 +89,8 @@ func (in Input) listQuorums() (all []health.Quorum) {
 	seen := cmp.Or(in.Report.ControlPlane, &health.ControlPlane{})
 	for _, verdict := range quorum.CheckAll(*seen) {
 		// A probe that timed out says nothing of the members.
-		if !verdict.Reason.Is(condition.EtcdHealthUnknown) || seen.HasLostQuorum() {
+		hasNoLeader := seen.EtcdReport(verdict.Cluster).Leaderless && seen.HasLostQuorum()
+		if !verdict.Reason.Is(condition.EtcdHealthUnknown) || hasNoLeader {
 			all = append(all, health.Quorum{
 				Name:     verdict.Cluster,
 				Voters:   verdict.Margin.Voters,
