@@ -136,8 +136,8 @@ func (p *rolloutPublisher) startRollout(ctx context.Context, c desired.Cluster, 
 // updateRollout updates a cluster's rollout record with the result of a reconcile, and publishes it. It runs before the commit
 // status is posted, so that a final status implies a final audit entry.
 func (p *rolloutPublisher) updateRollout(ctx context.Context, t task, result reconcile.Result) {
-	if p.service.cfg.PlanOnly {
-		return
+	if !p.service.writesAuditLog() {
+		return // a service that only monitors has old records, which the leader may have ended since
 	}
 	if wasCutShort(ctx, result) || errors.Is(result.Err, context.Canceled) {
 		return // a shutdown makes probes and steps fail, which says nothing about the rollout
@@ -157,7 +157,7 @@ func (p *rolloutPublisher) updateRollout(ctx context.Context, t task, result rec
 
 // endRemovedRollouts ends the rollouts of the clusters that a commit has removed.
 func (p *rolloutPublisher) endRemovedRollouts(commit string, isRemoved func(cluster string) bool) {
-	if commit == "" || p.service.cfg.PlanOnly {
+	if commit == "" || !p.service.writesAuditLog() {
 		return
 	}
 

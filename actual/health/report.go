@@ -89,6 +89,17 @@ func Unobserved(why condition.Condition, at time.Time) Report {
 	return Report{State: Unknown, Findings: []condition.Condition{why}, ObservedAt: at}
 }
 
+// WithUnknown is like [Unobserved], and keeps what the next assessment must know of this report.
+func (r Report) WithUnknown(why condition.Condition, at time.Time) Report {
+	r.State = Unknown
+	r.Expected = false
+	r.Findings = []condition.Condition{why}
+	r.Pending = nil
+	r.Etcd = nil
+	r.ObservedAt = at
+	return r
+}
+
 // NeedsAttention reports whether the cluster is unexpectedly not healthy.
 func (r Report) NeedsAttention() bool { return r.State != Healthy && !r.Expected }
 

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -53,9 +54,27 @@ func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, l
 	if err != nil {
 		// etcd and Kubernetes are still worth reporting while AWS is down. The next reconcile reports the outage itself.
 		r.cfg.Log.Debug("cannot read AWS for a health probe; using the last observation", "cluster", cluster.Name, "error", err)
-		return refreshed, nil
+		return last.withoutAWS(seen, refreshed, err), nil
 	}
 	return reread, nil
+}
+
+// withoutAWS returns the refreshed facts, unless a node has joined since AWS was last read. The instances of that read may all have
+// been replaced then, for example by another replica, and the cluster would seem to have lost them.
+func (f healthFacts) withoutAWS(seen actual.Observation, refreshed healthFacts, awsErr error) healthFacts {
+	unknown := maps.Clone(seen.Kubernetes.Nodes.ByInstance)
+	for _, instance := range f.observed.Instances {
+		delete(unknown, instance.ID)
+	}
+
+	for _, node := range unknown {
+		if node.Ready && node.Since.After(f.observed.At) {
+			why := condition.Of(condition.ClusterUnreachable, "what", "AWS", "why", apply.ReasonOf(awsErr))
+			f.report = f.report.WithUnknown(why, seen.At)
+			return f
+		}
+	}
+	return refreshed
 }
 
 // newProbeRequest asks for no more pods than health judges.

@@ -132,7 +132,9 @@ func (i *syncIncident) closeProblems(s Status, present []problem, now time.Time)
 		if open.AbsentSince.IsZero() {
 			open.AbsentSince = now
 		}
-		canFlap := open.Source == sourceStep || open.Source == sourceReconcile
+
+		// A refusal is over once the plan runs. If it returns halfway, the last message that the operator has had is "started".
+		canFlap := open.Source == sourceStep || (open.Source == sourceReconcile && open.Sent.Kind == EventFailed)
 		if s.Applied || !canFlap || open.hasStayedAway(now) {
 			delete(i.Open, key)
 			i.prepareRecovery(open)

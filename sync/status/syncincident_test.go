@@ -66,6 +66,7 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 		expired  = failedWith(condition.CredentialsRefused, "a")
 		exposed  = Build(Input{Drift: Drift{Findings: []condition.Condition{about(condition.UnmanagedRuleExposes, "ssh")}}})
 		refusals = []condition.Condition{about(condition.VolumeShrinks, "a"), about(condition.VolumeShrinks, "b")}
+		denied   = Build(Input{Refusals: []condition.Condition{about(condition.PermissionMissing, "terminate")}})
 		unsigned = about(condition.CommitUnsigned, "head")
 		typo     = about(condition.ManifestInvalid, "typo")
 		stuckA   = withConditions(rolling, stuck("a"))
@@ -107,6 +108,10 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 		"a drift returns while another stays": {
 			periods: []period{{driftedIn("max", "min"), 60}, {driftedIn("max"), 60}, {driftedIn("max", "min"), 60}},
 			want:    []string{"0 blocked max; also min", "60 recovered min", "120 blocked min"},
+		},
+		"a refusal returns after the rollout has started": {
+			periods: []period{{denied, 120}, {rolling, 120}, {denied, 600}},
+			want:    []string{"0 blocked terminate", "240 blocked terminate"},
 		},
 		"a failure hides a drift": {
 			periods: []period{{driftedIn("max"), 60}, {expired, 600}, {driftedIn("max"), 60}},
