@@ -49,7 +49,8 @@ func (p Policy) noteLostSettings(plan *Plan, instances []topology.Instance) {
 		ref := group.Ref()
 		_, isWanted := p.want.Get(ref)
 		isCompared := isWanted && p.Lifecycles.Manages(ref) && !p.isFrozen(group)
-		if isCompared && !whole.ReplacesMembersOf(ref) {
+		isRefused := whole.Change(ref).Effect == Forbid
+		if isCompared && !isRefused && !whole.ReplacesMembersOf(ref) {
 			plan.LostSettings = append(plan.LostSettings, p.findLostSettings(whole, group, instances)...)
 		}
 	}

@@ -90,6 +90,7 @@ func newSimulatedDay(t *testing.T, seed uint64) *simulatedDay {
 	d := &simulatedDay{scenario: newDriftScenario(t, withSpotWorkers), rand: rand.New(rand.NewPCG(seed, 0))}
 	d.scheduleSizes("morning", "0 5 * * *", 2, 9)
 	d.scheduleSizes("evening", "0 20 * * *", 1, 4)
+	d.reconcile() // Quorate records once that the schedule decides the group's size
 	return d
 }
 
