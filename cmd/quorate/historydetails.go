@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -119,8 +120,13 @@ func describeDriftValues(change audit.Drift, isCorrected bool) string {
 	wanted := cmp.Or(change.Wanted, "unset")
 	wasDeleted := change.Field == "" && change.Found == drift.Missing
 	wasAdded := change.Field == "" && change.Wanted == drift.Missing
+	listsInstances := slices.Contains([]string{diff.InstancesField, diff.RelabelField, diff.SurplusField}, change.Field)
 
 	switch {
+	case listsInstances && change.Found != "" && isCorrected:
+		return "instances did not match the manifests, and Quorate corrected that: " + found
+	case listsInstances && change.Found != "":
+		return "instances do not match the manifests, and stay: " + found
 	case wasDeleted && isCorrected:
 		return "was deleted, and Quorate created it again"
 	case wasDeleted:

@@ -126,7 +126,7 @@ func summarizeSteps(record audit.Record) string {
 	}
 	for _, phrase := range stepPhrases {
 		if resources := byState[phrase.state]; len(resources) > 0 {
-			parts = append(parts, phrase.verb+" "+printable.JoinFirst(resources, maxNamedSteps, ", "))
+			parts = append(parts, phrase.verb+" "+nameResources(resources))
 		}
 	}
 	if len(record.Steps) == 0 && len(record.Requests) > 0 {
@@ -134,7 +134,7 @@ func summarizeSteps(record audit.Record) string {
 		parts = append(parts, fmt.Sprintf("%s to AWS: %s %s", printable.Count(len(record.Requests), "write"), first.Operation, first.Resource))
 	}
 	if record.StepsBehind > 0 {
-		parts = append(parts, printable.Count(record.StepsBehind, "more change waits", "more changes wait")+" for that")
+		parts = append(parts, printable.Count(record.StepsBehind, "later change has", "later changes have")+" not begun")
 	}
 	if record.Reason != "" {
 		parts = append(parts, appendCode(record.Reason, record.Code))
@@ -144,6 +144,14 @@ func summarizeSteps(record audit.Record) string {
 
 // maxNamedSteps is how many resources a summary names for each state. The flag --steps lists all.
 const maxNamedSteps = 2
+
+// nameResources names a few resources, and only counts more. Two of eleven names would say little, and fill the line.
+func nameResources(refs []string) string {
+	if len(refs) > maxNamedSteps {
+		return printable.Count(len(refs), "resource")
+	}
+	return strings.Join(refs, ", ")
+}
 
 // stepPhrases has what a summary says of the resources whose steps have a state.
 var stepPhrases = []struct{ state, verb string }{

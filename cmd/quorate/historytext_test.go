@@ -13,11 +13,12 @@ func TestASummaryOfStepsNamesTheResources(t *testing.T) {
 			{Ref: "queue/a", State: "done"},
 			{Ref: "subnet/a", State: "waiting"},
 			{Ref: "subnet/b", State: "waiting"},
+			{Ref: "subnet/c", State: "waiting"},
 		},
 		StepsBehind: 11,
 	}
 
-	const want = "applied queue/a; still working on subnet/a, subnet/b; 11 more changes wait for that"
+	const want = "applied queue/a; still working on 3 resources; 11 later changes have not begun"
 	if got := summarizeSteps(record); got != want {
 		t.Errorf("summarizeSteps() = %q, want %q", got, want)
 	}
@@ -40,6 +41,11 @@ func TestDescribeDriftValues(t *testing.T) {
 			change:      audit.Drift{Found: drift.Missing, Wanted: "present"},
 			isCorrected: true,
 			want:        "was deleted, and Quorate created it again",
+		},
+		{
+			name:   "instances are no value",
+			change: audit.Drift{Field: "surplus", Found: "i-1"},
+			want:   "instances do not match the manifests, and stay: i-1",
 		},
 		{
 			name:   "a field has both values",
