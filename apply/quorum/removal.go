@@ -114,7 +114,7 @@ func addCause(status health.ControlPlane, verdict Verdict, group topology.Ref) V
 		return verdict
 	}
 
-	cause := "in " + other.Zone + ", " + other.NotReady[0].String()
+	cause := "the node in " + other.Zone + " is not ready: " + other.NotReady[0].String()
 	if verdict.Reason.Is(condition.ZoneInProgress) {
 		verdict.Reason = verdict.Reason.Prefix(cause + "; ") // first, because a long commit status is truncated
 	} else {
