@@ -51,8 +51,8 @@ func (c Condition) Describe(cluster string) Description {
 
 var (
 	clauseEnd = regexp.MustCompile(`[:;.] `)
-	// progressLabel matches the end of "control plane 1/3".
-	progressLabel = regexp.MustCompile(`^[\w -]+ \d+/\d+$`)
+	// longLabel matches "control plane 1/3", and the name that ShortenNames gives to a launch template.
+	longLabel = regexp.MustCompile(`^(?:[\w -]+ \d+/\d+|the launch template of group \S+)$`)
 	// asideStart matches where a sentence goes on to a cause, a consequence or a remark in parentheses.
 	asideStart = regexp.MustCompile(`, (?:so|because|which|and) | \(`)
 )
@@ -65,7 +65,7 @@ func cutReason(message string) (reason, details string) {
 	for _, end := range clauseEnd.FindAllStringIndex(message, -1) {
 		before := message[:end[0]]
 		isShort := len(strings.Fields(before[start:])) <= 2
-		isLabel := message[end[0]] == ':' && (isShort || progressLabel.MatchString(before))
+		isLabel := message[end[0]] == ':' && (isShort || longLabel.MatchString(before))
 		if !isLabel && !endsInBrackets(before) {
 			reason, details = before, message[end[1]:]
 			break

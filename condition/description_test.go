@@ -20,6 +20,10 @@ func TestDescribe(t *testing.T) {
 			condition: Of(StillBusy, "what", "a refresh").Prefix("autoscaling-group/nodes.prod.example.com: "),
 			want:      Description{Reason: "group nodes: AWS is still busy with a refresh", Who: AWS},
 		},
+		"a launch template is a label too": {
+			condition: Of(StillBusy, "what", "a refresh").Prefix("launch-template/nodes.prod.example.com: "),
+			want:      Description{Reason: "the launch template of group nodes: AWS is still busy with a refresh", Who: AWS},
+		},
 		"a clause does not end within parentheses": {
 			condition: Of(InstanceNotInService, "instance", "i-1", "state", "not in service (state: Pending)"),
 			want:      Description{Reason: "instance i-1 is not in service (state: Pending)", Who: AWS},

@@ -22,7 +22,7 @@ var (
 
 	ArchitectureDiffers = CodeLaunchRefused.define("ArchitectureDiffers", message{
 		actor:       Author,
-		text:        "image {image} is for {architecture}, and a {type} is {other}; {do}",
+		text:        "the image does not fit the instance type: image {image} is for {architecture}, and a {type} is {other}; {do}",
 		remedy:      "choose an image and an instance type with the same architecture",
 		explanation: "EC2 cannot launch an instance whose type and image have different CPU architectures.",
 	})

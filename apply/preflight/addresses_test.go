@@ -55,11 +55,11 @@ func TestSubnetWithTooFewFreeAddressesIsReported(t *testing.T) {
 		want      []string
 	}{
 		"enough":                  {1, []topology.Subnet{full}, nil},
-		"one too many":            {2, []topology.Subnet{full}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or use a larger subnet"}},
+		"one too many":            {2, []topology.Subnet{full}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or move the group to a new, larger subnet"}},
 		"an even share fits":      {3, []topology.Subnet{full, spacious}, nil},
-		"an even share is much":   {4, []topology.Subnet{full, spacious}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or use a larger subnet"}},
+		"an even share is much":   {4, []topology.Subnet{full, spacious}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or move the group to a new, larger subnet"}},
 		"AWS keeps five":          {11, []topology.Subnet{tiny}, nil},
-		"a new subnet can be too": {12, []topology.Subnet{tiny}, []string{"subnet/tiny: the subnet has 11 free addresses, and autoscaling-group/g needs 12; free some addresses, or use a larger subnet"}},
+		"a new subnet can be too": {12, []topology.Subnet{tiny}, []string{"subnet/tiny: the subnet has 11 free addresses, and autoscaling-group/g needs 12; free some addresses, or move the group to a new, larger subnet"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			resources := []topology.Resource{vpc}
@@ -86,7 +86,7 @@ func TestImageArchitectureMismatchIsReported(t *testing.T) {
 	if err := checkImages(t.Context(), awsapi.Clients{}, in, &found); err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"autoscaling-group/g: image ami-1 is for arm64, and a t3.medium is x86_64; choose an image and an instance type with the same architecture"}
+	want := []string{"autoscaling-group/g: the image does not fit the instance type: image ami-1 is for arm64, and a t3.medium is x86_64; choose an image and an instance type with the same architecture"}
 	if d := cmp.Diff(want, reasons(found)); d != "" {
 		t.Errorf("problems (-want +got):\n%s", d)
 	}

@@ -38,7 +38,7 @@ func (c *comparison) findLabelProblems() {
 			continue
 		}
 
-		cause := fmt.Sprintf("pod %s has started for the new labels of node %s, and %s", pod.Name, pod.Node, pod.Problem)
+		cause := fmt.Sprintf("pod %s %s; it has started for the new labels of node %s", pod.Name, pod.Problem, pod.Node)
 		c.addProblem(labelsPrefix+instance.ID, Problem{
 			Text:     cause + "; a revert restores the old labels",
 			Short:    fmt.Sprintf("pod %s fails under the new node labels (%s)", pod.Name, pod.State),

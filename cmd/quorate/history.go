@@ -40,8 +40,8 @@ of their own. This needs only a clone of the repository, and works offline.
 With --verify, check the whole log for forged, edited, deleted or reordered
 records instead. It prints each finding, and exits 1 if there is any. It exits 3
 if a cluster's service has reported records of another key, which may be a
-forger's. It also names the records whose commits do not explain the whole change.
-docs/reference/audit-log.md lists what it can and cannot detect.`,
+forger's. It also names the records whose commits do not explain the whole
+change. docs/reference/audit-log.md lists what it can and cannot detect.`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {
