@@ -556,7 +556,7 @@ var volatilePatterns = []struct {
 	// Where a commit status is truncated depends on the length of its duration.
 	{regexp.MustCompile(`waiting( DURATION)?: (.{40}).*…`), "waiting DURATION: ${2}…"},
 	// What a booting instance is waiting for depends on the exact time.
-	{regexp.MustCompile(`(in us-east-1b, |is down: )(volume/|instance i-ID is Pending)[^\n]*`), "${1}BOOTING"},
+	{regexp.MustCompile(`(us-east-1b is not ready: |is down: )(volume/|instance i-ID is Pending)[^\n]*`), "${1}BOOTING"},
 	// Which call fails first depends on the order of concurrent calls.
 	{regexp.MustCompile(`AWS refused \w+: (ServiceUnavailable: [^(\n]*\.)( \(and \d+ more\))?`), "AWS refused CALL: ${1}"},
 	// Which timeout expires first depends on whether a connection was open when the cluster became unreachable.
