@@ -98,18 +98,9 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	if err != nil {
 		return pullImpact{}, err
 	}
-	branch, merged, err := l.readUnits(ctx, result.Commit, pr, mayPlan)
+	impact, branch, merged, err := l.compareWithBase(ctx, result.Commit, pr, mayPlan)
 	if err != nil {
 		return pullImpact{}, err
-	}
-
-	impact := compareUnits(branch, merged)
-	if slices.ContainsFunc(impact.changes, func(c change) bool { return c.removed }) {
-		listing, err := l.cfg.Repository.Units(result.Commit, l.manifests.Path)
-		if err != nil && !errors.Is(err, gitrepo.ErrPathMissing) {
-			return pullImpact{}, err
-		}
-		impact.refuseUnreadable(listing.Refused)
 	}
 
 	impact.alreadyMerged = result.AlreadyMerged
@@ -170,23 +161,23 @@ func (l *loader) readUnitsAt(commit string, kops manifests.Kops) (map[string]man
 // kopsTimeout limits the total time of the kops runs that read one pull request.
 const kopsTimeout = time.Minute
 
-// readUnits reads the manifests of the base branch and of commit, the merge result. It runs kops on the merge result only if at
-// most MaxClusters clusters change, and expands its templates only if mayPlan is true.
-func (l *loader) readUnits(
+// compareWithBase reads and compares the manifests of the base branch and of commit, the merge result. It runs kops on the merge
+// result only if at most MaxClusters clusters change, and expands its templates only if mayPlan is true.
+func (l *loader) compareWithBase(
 	ctx context.Context,
 	commit string,
 	pr host.PullRequest,
 	mayPlan bool,
-) (branch, merged map[string]manifests.Unit, err error) {
+) (impact pullImpact, branch, merged map[string]manifests.Unit, err error) {
 	branch, err = l.readUnitsAt(pr.BaseCommit, l.kopsFor(ctx, pr))
 	if err != nil {
-		return nil, nil, err
+		return pullImpact{}, nil, nil, err
 	}
 
 	// The merge result is read without kops first, to count the clusters that change.
 	merged, err = l.readUnitsAt(commit, manifests.Kops{})
 	if err != nil {
-		return nil, nil, err
+		return pullImpact{}, nil, nil, err
 	}
 
 	if compareUnits(branch, merged).countClusters() <= l.cfg.MaxClusters {
@@ -199,15 +190,24 @@ func (l *loader) readUnits(
 		}
 		merged, err = l.readUnitsAt(commit, kops)
 		if err != nil {
-			return nil, nil, err
+			return pullImpact{}, nil, nil, err
 		}
 	}
 
 	// Manifests whose kops run was interrupted would appear to be invalid.
 	if err := ctx.Err(); err != nil {
-		return nil, nil, err
+		return pullImpact{}, nil, nil, err
 	}
-	return branch, merged, nil
+
+	impact = compareUnits(branch, merged)
+	if slices.ContainsFunc(impact.changes, func(c change) bool { return c.removed }) {
+		listing, err := l.cfg.Repository.Units(commit, l.manifests.Path)
+		if err != nil && !errors.Is(err, gitrepo.ErrPathMissing) {
+			return pullImpact{}, nil, nil, err
+		}
+		impact.refuseUnreadable(listing.Refused)
+	}
+	return impact, branch, merged, nil
 }
 
 // kopsFor returns the functions that run kops on the manifests of a pull request, until ctx ends.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/topology"
@@ -72,12 +73,6 @@ func (in Input) countInstances(group topology.Ref) GroupProgress {
 		}
 	}
 
-	for _, lost := range in.Plan.LostSettings {
-		for _, id := range lost.Instances {
-			isOutdated[id] = true
-		}
-	}
-
 	var running, upToDate, ready int
 	for _, instance := range in.State.Instances {
 		if instance.Owner() != group || instance.IsGone() || instance.IsInWarmPool() {
@@ -85,7 +80,8 @@ func (in Input) countInstances(group topology.Ref) GroupProgress {
 		}
 
 		running++
-		if !isOutdated[instance.ID] && !in.Plan.IsHeld(instance) {
+		isKeptByInstance := func(lost diff.LostSetting) bool { return slices.Contains(lost.Instances, instance.ID) }
+		if !isOutdated[instance.ID] && !in.Plan.IsHeld(instance) && !slices.ContainsFunc(in.Plan.LostSettings, isKeptByInstance) {
 			upToDate++
 		}
 		isWorkingBastion := instance.Role == topology.Bastion && instance.InService()
