@@ -222,10 +222,11 @@ func (l *Ledger) Advance(hasExtraNodes bool) (moved map[string]bool) {
 	return moved
 }
 
-// countMoved counts the ready pods of a workload outside the nodes that are draining.
+// countMoved counts the ready pods of a workload outside the nodes that are draining. A node whose drain is postponed still has
+// the pods that it had, so they have not moved.
 func (l *Ledger) countMoved(pods health.Workload) (count int) {
 	for _, pod := range pods.Ready {
-		if l.Nodes[pod.Node].Draining.IsZero() {
+		if node := l.Nodes[pod.Node]; node.Draining.IsZero() && !node.DrainPostponed {
 			count++
 		}
 	}

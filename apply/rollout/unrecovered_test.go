@@ -1,10 +1,13 @@
 package rollout
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // newBrokenRollout has evicted two of three pods, which have crashed for eight of their ten minutes.
@@ -76,6 +79,34 @@ func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
 				t.Errorf("overdue = %t, want %t: %+v", got, tc.wantOverdue, damage)
 			}
 		})
+	}
+}
+
+func TestAPostponedDrainGivesAFailingWorkloadNoMoreTime(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("web-1", "i-a1", false)
+	r.deploy("web-2", "i-a1", false)
+	r.reconcile(1)
+
+	// The first pod moves and crashes, so its disruption budget keeps the second on the node.
+	r.startRollout()
+	r.RecordDrain("i-a1")
+	r.save()
+	r.setDraining(r.in.At)
+	first := slices.IndexFunc(r.in.Kubernetes.Pods, func(pod kube.Pod) bool { return pod.Name == "shop/web-1" })
+	r.in.Kubernetes.Pods[first].Node = "i-new"
+	r.setPodState(crashLoop, "web-1")
+	r.reconcile(8)
+
+	node := r.in.Kubernetes.Nodes.ByInstance["i-a1"]
+	node.Draining = time.Time{}
+	node.DrainPostponed = true
+	r.in.Kubernetes.Nodes.ByInstance["i-a1"] = node
+	r.reconcile(5)
+
+	damage, found := r.Record.Workloads.Damage()["shop/Deployment/web"]
+	if !found || !damage.IsOverdue(r.in.At) {
+		t.Errorf("the workload is not overdue: %+v", damage)
 	}
 }
 
