@@ -239,9 +239,10 @@ func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
 		}
 	}
 
+	// A blocker that comes and goes counts once for each commit. So the second revert of a bad label is progress, like the first.
 	for _, blocker := range p.Blockers {
 		if !slices.Contains(blockers, blocker) {
-			p.recordMilestone("resolved "+blocker, now)
+			p.recordMilestone("resolved "+blocker+" "+p.Manifests, now)
 		}
 	}
 	p.Blockers = blockers
