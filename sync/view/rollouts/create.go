@@ -45,10 +45,7 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 
 	record.setRange(listCommits())
 	if !hasWork {
-		record.HeldGroups = last.HeldGroups
-		for _, group := range last.HeldGroups {
-			record.inheritOrigin(last, group)
-		}
+		record.inheritFrom(last, render.Plan{}, s.Stages)
 		return record, true
 	}
 

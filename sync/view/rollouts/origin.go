@@ -2,10 +2,12 @@ package rollouts
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/git/changelog"
@@ -24,19 +26,19 @@ type Origin struct {
 
 // inheritFrom notes the groups that an earlier rollout has left unfinished or held, and whose nodes this plan does not change again.
 func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stage) {
-	isUnfinished := last.State != Succeeded && !last.Maintenance
-	left := slices.Clone(last.HeldGroups)
-	if plan.Held.IsSet() {
-		r.HeldGroups = slices.Clone(last.HeldGroups)
+	for _, stage := range stages {
+		r.Groups = append(r.Groups, stage.Group.Name)
 	}
 
-	for _, stage := range stages {
-		if isUnfinished {
-			left = append(left, stage.Group.Name)
-		}
-		if stage.Held > 0 && !slices.Contains(r.HeldGroups, stage.Group.Name) {
-			r.HeldGroups = append(r.HeldGroups, stage.Group.Name)
-		}
+	// A held group can still halt after its rollout has succeeded, because its next node boots from the new template.
+	isUnfinished := last.State != Succeeded && !last.Maintenance
+	if !isUnfinished && last.Held == 0 {
+		return
+	}
+
+	left := slices.AppendSeq(slices.Clone(last.Groups), maps.Keys(last.Inherited))
+	if isUnfinished {
+		left = append(left, r.Groups...)
 	}
 
 	isNew := func(d diff.Difference) bool { return !slices.Contains(last.Planned, fingerprintOf(d)) }
@@ -80,13 +82,17 @@ func listTemplateDifferences(plan render.Plan, group string) []diff.Difference {
 	return nil
 }
 
-// attributeHalt sets HaltedBy. If no group was rolled back, the halt belongs to the group whose turn it is.
-func (r *Record) attributeHalt(stages []render.Stage) {
+// attributeHalt sets HaltedBy. A halt that names no failed group belongs to the group whose turn it is.
+func (r *Record) attributeHalt(halt condition.Condition, stages []render.Stage) {
+	failed, isGroup := strings.CutPrefix(halt.About, string(topology.KindAutoScalingGroup)+"/")
+
 	switch {
 	case r.State != Halted:
 		r.HaltedBy = Origin{}
 	case len(r.Rollbacks) > 0:
 		r.HaltedBy = r.findOrigin(r.Rollbacks[len(r.Rollbacks)-1])
+	case isGroup && halt.Code == condition.CodeRollHalted:
+		r.HaltedBy = r.findOrigin(failed)
 	case len(stages) > 0:
 		r.HaltedBy = r.findOrigin(stages[0].Group.Name)
 	default:

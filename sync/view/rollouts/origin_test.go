@@ -97,6 +97,19 @@ func TestFindHaltedCommit(t *testing.T) {
 	}
 }
 
+func TestAGroupWhoseLastNodeIsBootingKeepsItsOrigin(t *testing.T) {
+	want := map[string]Origin{group.Name: {Commit: "bad"}}
+	running := Record{Commit: "release", State: InProgress, Inherited: want}
+
+	// The plan no longer has a stage for the group, because no old node is left.
+	var next Record
+	next.inheritFrom(running, render.Plan{}, nil)
+
+	if !maps.Equal(next.Inherited, want) {
+		t.Errorf("Inherited = %v, want %v", next.Inherited, want)
+	}
+}
+
 func TestARolloutThatNeverStartedPassesOnWhatItInherited(t *testing.T) {
 	want := map[string]Origin{group.Name: {Commit: "bad"}}
 	waited := Record{Commit: "waited", State: Waiting, Inherited: want}

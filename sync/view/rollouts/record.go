@@ -89,8 +89,8 @@ type Record struct {
 
 	// Inherited has, by Auto Scaling group, the earlier commit whose launch template this rollout goes on to roll out.
 	Inherited map[string]Origin `json:"inherited,omitempty"`
-	// HeldGroups names the groups that have got a launch template during a hold. It can still halt after its rollout has succeeded.
-	HeldGroups []string `json:"heldGroups,omitempty"`
+	// Groups names the groups whose instances the plan was to replace when the record was opened.
+	Groups []string `json:"groups,omitempty"`
 	// HaltedBy is the commit whose change has halted, if that is an earlier one than Commit.
 	HaltedBy Origin `json:"haltedBy,omitzero"`
 

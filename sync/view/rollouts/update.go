@@ -95,7 +95,7 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	r.addPlan(s)
 	r.addReport(s)
 	r.State = r.nextState(s)
-	r.attributeHalt(s.Stages)
+	r.attributeHalt(s.Operation.Halt, s.Stages)
 	if !s.Operation.Halted && !s.NoUsablePlan {
 		r.BeganInHalt = false
 	}
