@@ -172,7 +172,7 @@ func (r Report) firstReason(s State) condition.Condition {
 		case o.Reason.Is(condition.CommitUnconfirmed), o.Reason.Is(condition.CommitSuperseded):
 			return o.Reason // the reason is about the commit, not about this step
 		default:
-			return o.Reason.WithSubject(o.Ref).Prefix(o.Ref.String() + ": ")
+			return o.Reason.NamingSubject(o.Ref)
 		}
 	}
 	return condition.Condition{}

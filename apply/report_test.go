@@ -36,6 +36,24 @@ func TestReportListsItsWaitReasons(t *testing.T) {
 	}
 }
 
+func TestMainConditionNamesItsResourceOnce(t *testing.T) {
+	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
+	tests := map[string]struct{ reason, want string }{
+		"a reason without the resource gets its name": {reason: "it is busy", want: "autoscaling-group/nodes: it is busy"},
+		"a reason that begins with it stays":          {reason: "autoscaling-group/nodes is busy", want: "autoscaling-group/nodes is busy"},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			report := Report{Outcomes: []Outcome{{Ref: group, State: Waiting, Reason: reasonWithText(test.reason)}}}
+
+			if got := report.MainCondition().String(); got != test.want {
+				t.Errorf("MainCondition() = %q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
 // Clearing a group's marks has no reason of its own.
 func TestAFailedRepairWithoutAReasonReportsItsError(t *testing.T) {
 	silent := Repair{Advice: action.Advice{Verb: action.VerbClearMarks}}

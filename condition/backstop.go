@@ -24,10 +24,11 @@ var (
 		"A replaced node needs replacing again. Remove the cause that the message names.")
 
 	ReplacementLimitReached = CodeReplacementLimitReached.define("ReplacementLimitReached", message{
-		actor:         Operator,
-		text:          "{group} is not rolled a second time: its new instance {instance} is also {why}; {do}",
-		remedy:        "remove that cause, or revert the change; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
-		forwardRemedy: "remove that cause; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
+		actor: Operator,
+		text:  "{group} is not rolled a second time: its new instance {instance} is also {why}; {do}",
+		remedy: "stop the tool that changes new instances, or revert the change; to replace the nodes once more, set " +
+			"quorate.dev/confirm: {confirm}",
+		forwardRemedy: "stop the tool that changes new instances; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
 		explanation: "One change replaces each node once. A replacement needs replacing for the same reason, so another one would " +
 			"probably not help. If the replacement had worked without that reason, one more round a day is allowed. " +
 			"Broken nodes are still repaired.",

@@ -138,6 +138,16 @@ func (c Condition) Suffix(text string) Condition {
 	return c
 }
 
+// NamingSubject is [Condition.WithSubject] for a message that is shown on its own. It puts the name before the message, unless
+// that begins with it already.
+func (c Condition) NamingSubject(about fmt.Stringer) Condition {
+	c = c.WithSubject(about)
+	if strings.HasPrefix(c.String(), c.About) {
+		return c
+	}
+	return c.Prefix(c.About + ": ")
+}
+
 // WithSubject returns a copy whose About field names the given resource or instance group.
 func (c Condition) WithSubject(about fmt.Stringer) Condition {
 	c.About = about.String()

@@ -41,16 +41,23 @@ func (c Condition) Describe(cluster string) Description {
 		reason, details = printable.Shorten(reason, MaxReason), cause
 	}
 
+	// A commit status has no room to say where an annotation goes.
+	remedy := printable.Line(c.Remedy())
+	if endsInAnnotation.MatchString(remedy) {
+		remedy += " (an annotation of the Cluster in Git)"
+	}
+
 	return Description{
 		Reason:  reason,
 		Who:     c.Who,
-		Remedy:  printable.Line(c.Remedy()),
+		Remedy:  remedy,
 		Details: details,
 	}
 }
 
 var (
-	clauseEnd = regexp.MustCompile(`[:;.] `)
+	endsInAnnotation = regexp.MustCompile(`quorate\.dev/(?:confirm|ignore-health)(?:: \S+)?$`)
+	clauseEnd        = regexp.MustCompile(`[:;.] `)
 	// longLabel matches "control plane 1/3", and the name that ShortenNames gives to a launch template.
 	longLabel = regexp.MustCompile(`^(?:[\w -]+ \d+/\d+|the launch template of group \S+)$`)
 	// asideStart matches where a sentence goes on to a cause, a consequence or a remark in parentheses.

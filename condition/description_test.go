@@ -44,6 +44,14 @@ func TestDescribe(t *testing.T) {
 				Remedy: "run aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name nodes.prod.example.com",
 			},
 		},
+		"the remedy says where its annotation goes": {
+			condition: Of(RollStillHalted, "group", "nodes.prod.example.com", "confirm", "retry-1"),
+			want: Description{
+				Reason: "the rollout of group nodes has halted",
+				Who:    Author,
+				Remedy: "revert the change, fix it, or set quorate.dev/confirm: retry-1 (an annotation of the Cluster in Git)",
+			},
+		},
 		"a chain of errors is all details": {
 			condition: Of(RequestFailed, "why", "read the trail: write the note: access denied"),
 			want: Description{

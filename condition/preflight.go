@@ -238,7 +238,7 @@ var (
 	ImageDeregistered = CodeImageDeregistered.define("ImageDeregistered", message{
 		actor:  Author,
 		text:   "image {ami} of {groups} is deregistered; {do}",
-		remedy: "set quorate.dev/refresh-image, or change spec.image",
+		remedy: "set quorate.dev/refresh-image to any new value, or change spec.image",
 		explanation: "These groups cannot launch instances, so Quorate terminates none of their instances. Other groups and changes are " +
 			"not affected. Setting the annotation to any new value resolves spec.image to an AMI again.",
 	})
@@ -251,7 +251,7 @@ var (
 	ImageOutdated = CodeImageOutdated.define("ImageOutdated", message{
 		actor:       Author,
 		text:        "newer image {ami} exists for {groups}; {do}",
-		remedy:      "to roll it out, set quorate.dev/refresh-image",
+		remedy:      "to roll it out, set quorate.dev/refresh-image to any new value",
 		explanation: "spec.image now resolves to a different AMI than the one in use. No instance is replaced until a commit requests it.",
 	})
 

@@ -232,9 +232,11 @@ var (
 	CodeRollingBack = defineCode("RollingBack", "A rollout has halted, and the group returns to the launch template version that worked.")
 
 	GroupStepsBack = CodeRollingBack.define("GroupStepsBack", message{
-		actor:       Service,
-		text:        "{story}; {group} rolls back to version {version}",
-		explanation: "The group returns to the last launch template version that worked.",
+		actor:         Service,
+		text:          "{story}; {group} rolls back to version {version}",
+		remedy:        "revert the change, or commit a fix; you need not wait for the rollback",
+		forwardRemedy: "commit a fix; you need not wait for the rollback",
+		explanation:   "The group returns to the last launch template version that worked.",
 	})
 
 	RollHalts = CodeRollingBack.define("RollHalts", message{
@@ -558,7 +560,7 @@ var (
 
 	InstancesMiscounted = CodeControlPlaneRecovers.define("InstancesMiscounted", message{
 		actor:       AWS,
-		text:        "{group} has {count} instances instead of one",
+		text:        "{group} waits for Auto Scaling to give it exactly one instance, and has {count}",
 		explanation: "A control-plane group must have exactly one instance.",
 	})
 

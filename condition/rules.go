@@ -59,7 +59,7 @@ var (
 	ClustersStuck = CodeOtherClusterUnhealthy.define("ClustersStuck", message{
 		actor:       Operator,
 		text:        "quorate.yaml allows {most} at a time, and work is stuck on {busy}",
-		remedy:      "do what the status of that cluster says, or raise the limit",
+		remedy:      "run quorate status {cluster}, and do what it says; or raise atOnce or quorumAtOnce in quorate.yaml",
 		explanation: "A change that has halted or failed still counts against atOnce and quorumAtOnce.",
 	})
 

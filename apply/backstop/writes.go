@@ -188,7 +188,25 @@ func describeDifference(change diff.Change, path string) string {
 
 // describeField uses the values that the plan prints, which have no secrets.
 func describeField(field diff.FieldChange) string {
-	return fmt.Sprintf("%s was written as %s, but reads back as %s", field.Path, formatValue(field.Want), formatValue(field.Have))
+	want, have := skipCommonStart(field.Want, field.Have)
+	return fmt.Sprintf("%s was written as %s, but reads back as %s", field.Path, formatValue(want), formatValue(have))
+}
+
+// skipCommonStart returns two values from shortly before their first difference. Two IAM policies that differ in their last
+// statement would otherwise be cut to the same text.
+func skipCommonStart(a, b string) (string, string) {
+	const context = 20
+
+	first, second := []rune(a), []rune(b)
+	common := 0
+	for common < min(len(first), len(second)) && first[common] == second[common] {
+		common++
+	}
+
+	if common <= 2*context {
+		return a, b
+	}
+	return "…" + string(first[common-context:]), "…" + string(second[common-context:])
 }
 
 func formatValue(value string) string {

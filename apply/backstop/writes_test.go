@@ -45,6 +45,12 @@ func TestAWriteMustTakeEffect(t *testing.T) {
 	replace := plan(diff.Replace, queue, "fifo")
 	newVersion := plan(diff.InPlace, topology.LaunchTemplate{Name: template.Name}, "spot")
 	showVersion := func(c *cluster) { c.latest++ }
+	longValues := func(c *cluster) {
+		start := strings.Repeat(`{"Effect":"Allow"},`, 10)
+		change := c.others[0]
+		change.Fields = []diff.FieldChange{{Path: "policy", Want: start + "written", Have: start + "kept", Effect: diff.InPlace}}
+		c.others = []diff.Change{change}
+	}
 	stopped := []event{update, write, write, after(5)}
 	then := func(more ...event) []event { return slices.Concat(stopped, more) }
 
@@ -63,6 +69,8 @@ func TestAWriteMustTakeEffect(t *testing.T) {
 		"it took effect, and drifts later":       {then(readBack, update), writes},
 		"a retry is confirmed":                   {then(confirmRetry), writes},
 		"the confirmation acts once":             {then(confirmRetry, write, write, after(5)), stops},
+
+		"long values are shown from where they differ": {[]event{update, longValues, write, write, after(5)}, `"Allow"},kept`},
 
 		"a creation never shows":          {[]event{create, write, write, after(5)}, "AWS does not list it"},
 		"a deletion never shows":          {[]event{plan(diff.Delete, queue), write, write, after(5)}, "AWS still lists it"},

@@ -234,7 +234,7 @@ func (l concurrencyLimit) check() Verdict {
 		order := condition.Long{Whole: "quorate.yaml allows " + l.description + " at a time, and "}
 		reason = condition.Of(condition.OtherPaused, "order", order, "cluster", idle[paused].Cluster)
 	default:
-		reason = condition.Of(condition.ClustersStuck, "most", l.description, "busy", names)
+		reason = condition.Of(condition.ClustersStuck, "most", l.description, "busy", names, "cluster", busy[0])
 	}
 	return Verdict{Answer: Wait, WaitsFor: busy, Reason: reason}
 }

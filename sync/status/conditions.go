@@ -88,7 +88,7 @@ func (in Input) listOtherFailures() (failures []condition.Condition) {
 	for _, out := range in.Report.Outcomes {
 		if out.State == apply.Failed && !out.Reason.Is(listed...) {
 			listed = append(listed, out.Reason.MessageID)
-			failures = append(failures, out.Reason.WithSubject(out.Ref).Prefix(out.Ref.String()+": "))
+			failures = append(failures, out.Reason.NamingSubject(out.Ref))
 		}
 	}
 	return failures
