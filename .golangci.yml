@@ -124,13 +124,13 @@ linters:
     rules:
       # Long tests are mostly lists of cases or steps. Tests assert the errors and cases that matter to
       # them, and their work is canceled when they end.
-      - path: (_test\.go|^sim/mototest/.*\.go)$
+      - path: (_test\.go|^test/framework/mototest/.*\.go)$
         linters: [funlen, gocognit, contextcheck, errcheck, exhaustive, noctx, unparam]
       # Closing a reader cannot lose data. Writers are closed explicitly, and that error is checked.
       - linters: [errcheck]
         text: \.Close. is not checked
       # topology.Resource documents Ref once for all resource kinds.
-      - path: ^topology/
+      - path: ^internal/topology/
         linters: [revive]
         text: exported method \w+\.Ref should have comment
       # Listen does not block, so there is nothing to cancel.
@@ -138,7 +138,7 @@ linters:
         text: net\.Listen(Packet)? must not be called
       # The simulator and its faults run on their own clock, long after the call that started the
       # work has returned.
-      - path: ^sim/(awssim|chaos|etcdmanager|kopsnode|standalone)/
+      - path: ^(sim/(awssim|etcdmanager|kopsnode|standalone)|test/chaos)/
         linters: [contextcheck]
       # A session of the state store has its own timeouts, so that it can still be saved after SIGTERM.
       - path: ^sync/
@@ -152,7 +152,7 @@ linters:
       - path: (^|/)cmd/
         linters: [contextcheck]
       # Main packages may exit and print. So may a test binary that acts as another process.
-      - path: ((^|/)cmd/.*|^hack/testreport/main|^hack/(bundlediff|instancetypes|prices)/main|^sim/chaos/(member|mutate)/main|^hack/image/build/main|^sim/realmachines/shop/main|hack/tools/firing/main|_test)\.go$
+      - path: ((^|/)cmd/.*|^hack/testreport/main|^hack/(bundlediff|instancetypes|prices)/main|^test/chaos/(member|mutate)/main|^hack/image/build/main|^test/wholecluster/shop/main|hack/tools/firing/main|_test)\.go$
         linters: [forbidigo]
         text: os\.Exit|fmt\.Print
       # Under synctest, time.Sleep uses a fake clock and takes no real time.

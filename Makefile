@@ -99,22 +99,22 @@ SIZES ?= 10:1 10:1+service 10:1+ingress 10:3 100:1 100:10 100:10+service 100:10+
 .PHONY: bench
 bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan|large, CLUSTERS="1 10 100", FLAGS=-details
 ifeq ($(ONLY),large)
-	go test -C sim/history -tags integration -run '^TestMeasureLargeClusters$$' -timeout 12h -sizes '$(SIZES)' $(FLAGS)
+	go test -C test/history -tags integration -run '^TestMeasureLargeClusters$$' -timeout 12h -sizes '$(SIZES)' $(FLAGS)
 else
-	go test -C sim/fleet -tags integration -run '^$$' -bench 'Fleet/$(ONLY)' -benchtime 1x -timeout 12h -clusters '$(CLUSTERS)' $(FLAGS)
+	go test -C test/fleet -tags integration -run '^$$' -bench 'Fleet/$(ONLY)' -benchtime 1x -timeout 12h -clusters '$(CLUSTERS)' $(FLAGS)
 endif
 
 .PHONY: bench-repository
 bench-repository: build ## Measure the service on a generated repository of 1 GiB (5 minutes, 3 GiB of disk); FLAGS=-percent=10 shrinks it
-	go test -C sim/fleet -tags integration -run '^$$' -bench LargeRepository -benchtime 1x -timeout 1h $(FLAGS)
+	go test -C test/fleet -tags integration -run '^$$' -bench LargeRepository -benchtime 1x -timeout 1h $(FLAGS)
 
 .PHONY: bench-micro
 bench-micro: bin/gitea/gitea ## Run all other benchmarks; ONLY=Takeover runs one
-	go test -tags integration -run '^$$' -bench '$(or $(ONLY),.)' -benchmem -timeout 2h $(filter-out ./sim/fleet,$(call with,'^func Benchmark'))
+	go test -tags integration -run '^$$' -bench '$(or $(ONLY),.)' -benchmem -timeout 2h $(filter-out ./test/fleet,$(call with,'^func Benchmark'))
 
 .PHONY: bench-calls
 bench-calls: ## Count the AWS calls of quorate apply and quorate run during a rollout, in real time (70 minutes)
-	go test -run '^$$' -bench AWSCalls -benchtime 1x -timeout 2h -v ./cmd/quorate -real-time
+	go test -run '^$$' -bench AWSCalls -benchtime 1x -timeout 2h -v ./test/e2e -real-time
 
 ##@ Generate
 
@@ -122,15 +122,15 @@ bench-calls: ## Count the AWS calls of quorate apply and quorate run during a ro
 golden: ## Rewrite golden files and generated documentation
 	go test $(filter-out ./sync/reconcile,$(call with,'flag\.Bool."update"')) -update
 	go test -tags integration ./sync/reconcile -run TestChangesArePlannedAndApplied -update
-	go test -tags integration -run '^TestAllStatusOutputs' ./sim/fleet -update
+	go test -tags integration -run '^TestAllStatusOutputs' ./test/fleet -update
 	git diff --stat
 
 # Uses the AWS SDK's environment. The credentials must allow describing regions, instance types and their offerings.
 .PHONY: instance-types
 instance-types: ## Update the bundled list of instance types from AWS
-	go run ./hack/instancetypes > desired/instancetype/types.csv.new
-	mv desired/instancetype/types.csv.new desired/instancetype/types.csv
-	git diff --stat desired/instancetype
+	go run ./hack/instancetypes > internal/instancetype/types.csv.new
+	mv internal/instancetype/types.csv.new internal/instancetype/types.csv
+	git diff --stat internal/instancetype
 
 # The credentials need pricing:GetProducts.
 REGIONS ?= us-east-1
@@ -150,8 +150,8 @@ docs/node_modules: docs/package.json docs/package-lock.json
 
 .PHONY: pictures
 pictures: bin/gitea/gitea ## Take the screenshots of the UI again; with QUORATE_GITEA=path/to/a/gitea/release also those of pull requests
-	QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -tags pictures -count=1 -v -run '^TestPictures$$' ./cmd/quorate
-	[ -z "$(QUORATE_GITEA)" ] || QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -tags integration,soak -count=1 -v -run '^TestGitea(Soak)?Script$$/(follows-its-rollout|ten-typical)' ./cmd/quorate
+	QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -tags pictures -count=1 -v -run '^TestPictures$$' ./test/e2e
+	[ -z "$(QUORATE_GITEA)" ] || QUORATE_SCREENSHOTS=$(CURDIR)/docs/pictures go test -tags integration,soak -count=1 -v -run '^TestGitea(Soak)?Script$$/(follows-its-rollout|ten-typical)' ./test/e2e
 
 ##@ Release
 

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A ControlPlane is what AWS, etcd and Kubernetes reported about the control plane at one moment. actual/health judges it.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A DrainInspector finds what blocks a drain, without evicting any pod. [kubeclient.Cluster] implements it.

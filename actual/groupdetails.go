@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // GroupDetails are what explains why an Auto Scaling group lacks a working instance.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Reader reads the parts of AWS that change from second to second. [discovery.AWSReader] implements it, and documents the methods.

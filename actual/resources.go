@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Resources are the AWS responses about the control plane, as plain values.

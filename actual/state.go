@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired/instancetype"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/instancetype"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // State is the observed state of a cluster in AWS. Its Topology is the graph of the resources that the cluster owns or uses.

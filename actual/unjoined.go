@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxUnjoinedAge is how long after its creation a volume can count as never used. It is far less than the time for which AWS

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/repair"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // adviseControlPlane returns the next action for a group. A halt or a rollback takes precedence over a repair.

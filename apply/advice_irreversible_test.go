@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
 )
 
 func TestAnIrreversibleRolloutIsRolledBackOnlyIfNothingWasLaunched(t *testing.T) {

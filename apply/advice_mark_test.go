@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestMalformedHaltTagIsRemovedWithoutARollback(t *testing.T) {

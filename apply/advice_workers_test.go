@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // workerGroup returns a worker group on template version 7, with a healthy control plane. Its instances are i-0, i-1 and so on.

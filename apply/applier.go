@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/keysample"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // Etcd probes etcd members and transfers leadership. [etcdclient.Prober] implements it. An implementation that is also a

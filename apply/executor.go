@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An executor holds the clients of one reconcile. The operations never see it.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestNoNodeStaysOutOfServiceBehindALongWait(t *testing.T) {

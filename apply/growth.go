@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // mayGrow reads the pause afresh. Growing is no disruption, so an unreadable state store does not stop it.

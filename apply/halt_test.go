@@ -10,11 +10,11 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/sim/testsize"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // runUntilHalted rolls out a broken template until the group in zone a has the halt tag.

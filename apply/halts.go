@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Halt is a rollout, or a removal of nodes, that has stopped because something has failed.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // upgradesKubernetes makes the plan upgrade Kubernetes to the next minor version.

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/etcd"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/etcdstatus"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // slowEC2 takes half a minute for a status check. Zone b fails during that time.

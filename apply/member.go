@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 const memberReplacement = "member replacement"

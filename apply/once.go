@@ -3,7 +3,7 @@ package apply
 import (
 	"sync"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // once gives all steps the result of the first call.

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/apply/stop"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // runOperations runs the operations in their order of precedence. A teardown, a restore and a stop exclude all later ones.

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // A planRun runs the steps of the plan, after the repairs.

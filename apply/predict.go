@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/repair"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // PredictRepairs returns what is wrong with the cluster's groups, and what a reconcile would do about it. It is a pure function.

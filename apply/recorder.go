@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/netutil"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A recorder lets steps that run in parallel use the rollout's state, and saves its record after each change.

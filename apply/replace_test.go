@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/sim/testsize"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 func TestARollTerminatesEachInstanceOnceWhicheverCallFails(t *testing.T) {

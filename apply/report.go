@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Report describes everything that one reconcile did.

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/teardown"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // kindInstance is the kind of an instance in an outcome. Plans have no changes for single instances, so package topology defines

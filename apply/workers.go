@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // removeWorkers takes workers of one group as far as they can get now, whatever the reason for their removal:

@@ -22,12 +22,12 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/etcdstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // A world is an in-memory cluster with three control-plane nodes. It fakes AWS and etcd, and records the safety

@@ -30,8 +30,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/dynamic"
 
-	"github.com/quorate/quorate/sim/kubetest"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/test/framework/kubetest"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // runHelm runs the real helm binary, and returns its standard output.

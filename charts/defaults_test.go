@@ -19,10 +19,10 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
-// TestSelfHostedScript in cmd/quorate shows that the default pods run in a cluster without a storage class.
+// TestSelfHostedScript in test/e2e shows that the default pods run in a cluster without a storage class.
 func TestHelmClaimsVolumesAndLimitsDisruptions(t *testing.T) {
 	for value, want := range map[string]struct {
 		claims    int

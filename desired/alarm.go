@@ -5,7 +5,7 @@ import (
 	"regexp"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // alarmsTopic is the annotation that names the SNS topic to which the cluster's alarms are sent.

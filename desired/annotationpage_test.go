@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/sim/doctest"
+	"github.com/quorate/quorate/test/framework/doctest"
 )
 
 func TestAnnotationReferenceIsUpToDate(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // StoredClaims returns the claims of the manifests in a folder of a state store. files are its config and any of its instance

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Cluster is the desired state of one cluster, as its manifests describe it.

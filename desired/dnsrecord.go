@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // placeholderTTL is the TTL, in seconds, of the placeholder records that dns-controller later updates.

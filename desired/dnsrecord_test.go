@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // renderDNSRecords renders the valid manifest with edits. It returns the DNS records, one per line, and the cluster.

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // Documents returns the manifests as input for kops, one JSON text per document, with the values that kops would read from the

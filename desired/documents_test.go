@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 func TestKopsGetsAllMetadataButQuoratesAndTheStateStores(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Zones a, b and c use three kinds of egress: a public IP, an Elastic IP allocation and a NAT instance.

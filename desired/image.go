@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Annotations that say when the name of an image is resolved again; see docs/how-to/update-images.md.

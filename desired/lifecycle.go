@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Annotations about resources that are managed outside Quorate: which ones to leave alone, and which ones to remove.

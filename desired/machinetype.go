@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/instancetype"
 )
 
 // AWS names an instance type FAMILY.SIZE. A Graviton family has a g after its generation number, as in m7g (Amazon EC2 Instance

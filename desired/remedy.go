@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/desired/instancetype"
+	"github.com/quorate/quorate/internal/instancetype"
 )
 
 // Remedy returns advice on fixing a field of an instance group that kops has rejected, for cases where kops's own message gives

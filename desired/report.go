@@ -5,8 +5,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // report collects problems.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // rollingUpdates returns the rolling update settings of each instance group. Control-plane groups get no maxSurge and no

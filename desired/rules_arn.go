@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // arnParts are the parts of arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE that the rules check.

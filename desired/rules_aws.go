@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // awsRules have only what AWS would refuse too late: when an instance is already terminated, or an etcd volume retired.

@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 var clusterRules = []rule{

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // cpuTarget is the annotation that scales a group to keep its average CPU usage near a percentage.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Settings are the part of a cluster's manifests that health checks and repairs need: how to reach the cluster, and how its

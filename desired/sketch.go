@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // fallbackNetworkCIDR is the placeholder for the CIDR of an existing VPC if the manifest gives no hint. RFC 2544 reserves this

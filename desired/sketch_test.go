@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/sim/rendertest"
-	"github.com/quorate/quorate/sim/testprocess"
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/test/framework/rendertest"
+	"github.com/quorate/quorate/test/framework/testprocess"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 var kopsRenderer = rendering.New(rendertest.Config())

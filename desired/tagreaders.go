@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // kops passes the Cluster's cloudLabels to services and programs that allow less than EC2 does. Which of them a cluster has is known

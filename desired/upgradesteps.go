@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // upgradeStepVersions is the annotation with the intermediate versions of a Kubernetes upgrade across several minor versions,

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // WithTopology returns the cluster with its Topology set. The topology has the resources that kops generated (rendered), plus

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestAGroupLeavesRoomForQuoratesTags(t *testing.T) {

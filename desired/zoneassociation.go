@@ -3,7 +3,7 @@ package desired
 import (
 	"cmp"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // zoneAssociations associates the cluster's VPC with its hosted zone if the zone is private, so that instances can resolve the

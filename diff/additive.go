@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // OnlyAdds reports whether change c leaves everything that exists untouched: it creates a resource, or adds tags, list items or

@@ -3,7 +3,7 @@ package diff
 import (
 	"testing"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestOnlyAdds(t *testing.T) {

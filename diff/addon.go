@@ -6,7 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // When the kops channels tool updates an addon that sets needsRollingUpdate, it annotates nodes with kops.k8s.io/needs-update,

@@ -9,7 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // kops passes the Cluster's cloudLabels to cilium-operator, so a new tag updates Cilium's addon. That addon sets needsRollingUpdate,

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An apiSetup is the part of a cluster that decides how its API is reached.

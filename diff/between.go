@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Between returns the plan that turns the cluster's actual AWS resources, have, into the desired ones, want. It uses instances to

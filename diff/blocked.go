@@ -3,7 +3,7 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // isFrozen reports whether a group keeps its current template and instances regardless of the manifests. That is the case if its

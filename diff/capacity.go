@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // AddsCapacity reports whether the plan raises the minimum or maximum size of an existing worker group, in AWS or in the state

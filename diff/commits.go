@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/karpenter"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Commit is a cluster as one commit describes it, rendered without access to AWS. The zero value is a cluster that does not exist.

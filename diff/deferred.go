@@ -3,7 +3,7 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // keepCurrentTemplate returns want with the launch template and the state store files that the group's instances boot from now,

@@ -3,8 +3,8 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // planDeletions decides for each resource that exists but is no longer desired whether it is deleted or kept.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Difference is the smallest piece of a change that can have a cause of its own: a field, a setting of a manifest, or the

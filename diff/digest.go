@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Digest returns a SHA-256 hash of the plan's changes, as 64 hex digits. Plans with the same changes have the same digest, in

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func digestPlan() Plan {

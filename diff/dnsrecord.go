@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Only the alias target of a record is compared. The addresses in a non-alias record belong to dns-controller, which writes

@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 // EditedManifests returns the state store paths ("config", "instancegroup/NAME") of the manifests whose spec differs from the
 // stored one. Comparing the desired files with the stored ones would not show that, because kops adds defaults when it writes

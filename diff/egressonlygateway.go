@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 var egressOnlyGatewayFields = []fieldComparator{
 	forbidChanges(condition.Of(condition.NotAdoptable, "change", "move the gateway to another VPC"), "vpc"),

@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 var eventRuleFields = []fieldComparator{
 	compareWith(patternChange),

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/karpenter"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // LeavesFewerWorkers reports whether one of the plan's changes removes workers without replacing them. capacity is the desired

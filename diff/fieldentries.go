@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // entryKeys returns the key of each entry in a list, a tag set or a policy document. Any other value counts as one entry with

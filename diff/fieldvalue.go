@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A fieldKey identifies a field by the type of its resource and its JSON name.

@@ -1,8 +1,8 @@
 package diff
 
 import (
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // RefuseForeignRules forbids writing a rule into a security group that kops has created for another cluster. With securityGroupOverride,

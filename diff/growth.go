@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Growth returns the changes that add the plan's worker capacity and do nothing else, in the order in which they must be made. want

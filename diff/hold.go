@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // holdInstances moves the old instances of a group with drainAndTerminate: false from the change to [Plan.Held]. Surplus instances

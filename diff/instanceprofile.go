@@ -1,8 +1,8 @@
 package diff
 
 import (
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 var instanceProfileFields = []fieldComparator{

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An Item is a whole resource, or one entry in a field that users may add to outside Quorate, such as an inline policy of an IAM

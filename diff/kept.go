@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Kept is something that is no longer in the manifests but is not deleted.

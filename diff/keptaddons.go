@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // The kops channels tool never uninstalls an addon. When it updates one, it deletes the objects that have left the manifest only

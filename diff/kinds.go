@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 // kindRules defines for each resource kind how resources are compared, and whether they are kept when no longer desired.
 var kindRules = map[topology.Kind]kindRule{

@@ -3,8 +3,8 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // checkVersionSkew returns the reason why API servers cannot go from Kubernetes version have to want, or the zero condition.

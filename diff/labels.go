@@ -7,7 +7,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // DiffersOnlyInLabels reports whether an instance of the template other can be made equal to one of want without replacing it: the

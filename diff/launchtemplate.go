@@ -3,7 +3,7 @@ package diff
 import (
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Every difference creates a new version of the launch template, which touches no instance. Replacing the instances is a

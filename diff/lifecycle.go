@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // applyLifecycles applies the lifecycle overrides (as in kops update cluster --lifecycle-overrides) to one resource. It returns

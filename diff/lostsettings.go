@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A LostSetting is something that nodes have and their group no longer launches, and that no launch template shows. As with kops,

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A ManifestEdit is one field that differs between two versions of a cluster's manifests.

@@ -3,8 +3,8 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // etcd membership is managed by etcd-manager, which runs on the control-plane nodes of a kops cluster. It reads the member

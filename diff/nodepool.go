@@ -3,10 +3,10 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // planNodePools plans the removal of the instances that Karpenter would not replace by itself, or would remove all at once.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A worker joins only if kops-controller knows its IAM role. kops lists the roles of the manifests in the ConfigMap of that addon, and

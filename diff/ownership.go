@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 // diffSharedResource compares a shared resource, which the manifest refers to by ID and Quorate does not own. It reports
 // whether there is a change. Quorate only sets tags on such a resource, such as those by which Kubernetes finds subnets. If an

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Policy holds the settings and observations that affect a plan, other than the desired and the actual resources. The zero value

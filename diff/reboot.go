@@ -6,7 +6,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // nodeupBootSettings is the part of a nodeup configuration that says what nodeup has to do again after a reboot. The fields are those

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/quorate/quorate/internal/karpenter"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // RecordRelaxedSettings records the groups whose rolling update settings are more permissive than those in approved, which are

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // MinMembersToReplace is the smallest etcd cluster size at which etcd-manager replaces a member, and at which the remaining

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A controlPlaneFixture holds the groups and etcd volumes of a control plane. Initially, each member is named after its zone.

@@ -3,7 +3,7 @@ package diff
 import (
 	"time"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // AfterRestore reduces the change of a worker group to replacing the instances that were launched before etcd was restored. The

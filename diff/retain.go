@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxInlinePolicyBytes is IAM's quota for all inline policies of a role, without white space (IAM User Guide, "IAM and STS

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func allowing(actions ...string) string {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // BootRevision returns a digest of all in a group's launch template and nodeup configuration that only a new instance can get. It

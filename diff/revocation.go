@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // markRevocations sets Revokes on the deletions of ingress rules that only revoke outside access, so that they need not wait

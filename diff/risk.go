@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Risk is one way in which a change can disrupt the users of a cluster. A change can have several, and none implies another.

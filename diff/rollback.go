@@ -3,7 +3,7 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // ExplainNoRollback says why a change of what a group launches is not rolled back if its new nodes fail. It returns "" if it is

@@ -3,7 +3,7 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 var scalingPolicyFields = []fieldComparator{

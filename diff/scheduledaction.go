@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // keepScheduledSizes returns want with the sizes that a group has in AWS, wherever its scheduled actions decide them. It returns

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A SecurityFinding is a change to the manifests that widens access, weakens a protection, edits a field that is not known to

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // This file has the checks that [securityRules] refers to. Each returns the summary of a finding, or "" if an edit is safe.

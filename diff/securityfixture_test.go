@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sim/rendertest"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/test/framework/rendertest"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // This file has the fields and the manifests for the tests in securitykops_test.go.

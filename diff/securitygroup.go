@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 var securityGroupFields = []fieldComparator{
 	forbidChanges(condition.Of(condition.NotAdoptable, "change", "change the description of a security group"), "description"),

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/test/framework/rendertest"
 )
 
 // variants are edits of testdata/harmless.yaml, for the features that exclude each other.

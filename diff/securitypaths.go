@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A rulePath is one expanded path of a rule, split into keys.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // azRebalance is the Auto Scaling process that terminates instances in zones that have too many, and launches others elsewhere.

@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 var subnetFields = []fieldComparator{
 	forbidChanges(condition.Of(condition.AnotherVPC, "what", "a subnet"), "vpc"),

@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 var targetGroupFields = []fieldComparator{
 	forbidChanges(condition.Of(condition.TargetGroupImmutable), "vpc", "port", "protocol"),

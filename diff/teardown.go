@@ -3,8 +3,8 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 const storeKeptReason = "the cluster's folder in the state store stays, with its keys and the backups of etcd; " +

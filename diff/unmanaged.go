@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // additiveFields lists the fields in which kops update cluster --yes keeps entries that were added outside kops. In any other

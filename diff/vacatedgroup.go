@@ -3,8 +3,8 @@ package diff
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // allowVacatedGroup lifts the ban on moving a control-plane group to another zone, or on deleting it, if its etcd members are

@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 // volumeGrownReason tells the user why an instance is replaced whose etcd volumes are enlarged after it has mounted them.
 const volumeGrownReason = "launched with smaller etcd volumes"

@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 // Only the VPC is compared, and a range cannot move to another one. The CIDR is the resource's name, so a different CIDR is a
 // different resource.

@@ -74,7 +74,7 @@ bin/iam/evaluate.cjs: $(wildcard hack/tools/iam/*)
 # An etcd member of the chaos suite. It starts three times as fast as the test binary would.
 .PHONY: bin/chaos-member
 bin/chaos-member:
-	go build -ldflags '-s -w' -o $@ ./sim/chaos/member
+	go build -ldflags '-s -w' -o $@ ./test/chaos/member
 
 # For the tests of the image, which has no C library. Linking statically reuses the build cache; CGO_ENABLED=0 would not.
 STATIC := -s -w -linkmode=external -extldflags=-static
@@ -92,10 +92,10 @@ bin/node: hack/chart/programs.sh
 	$(call conda,$@/conda,kubernetes-{server$(comma)node$(comma)client}=1.34.3 etcd)
 	$< $@ || { rm -rf $@; exit 1; }
 
-# Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
+# Whole clusters: each instance is a container that boots with nodeup. See test/wholecluster/doc.go.
 .PHONY: $(MACHINES)
 $(MACHINES): build $(addprefix $(MACHINES)/,nodeup debian containerd etcd-3.5/etcd etcd-3.6/etcd kubernetes-v1.33.4 kubernetes-v1.34.3)
-	go build -ldflags '-s -w' -o $@/ ./sim/realmachines/standin ./sim/realmachines/shop
+	go build -ldflags '-s -w' -o $@/ ./test/wholecluster/standin ./test/wholecluster/shop
 
 $(MACHINES)/nodeup: hack/tools/nodeup/go.mod hack/tools/nodeup/go.sum
 	for program in $$(go list -C $(<D) tool); do MODULE=$(<D) PACKAGE=$$program hack/build-kops.sh $(@D)/$${program##*/}; done
@@ -108,7 +108,7 @@ $(MACHINES)/etcd-%/etcd: hack/tools/etcd-%/go.mod hack/tools/etcd-%/go.sum
 	go build -C $(<D) -ldflags '-s -w' -o $(CURDIR)/$(@D)/ tool
 	mv $(@D)/server $@
 
-$(MACHINES)/debian: sim/realmachines/debian.sh
+$(MACHINES)/debian: test/wholecluster/debian.sh
 	$< $@
 
 $(MACHINES)/kubernetes-v%:

@@ -61,7 +61,7 @@ packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname 
 run_tests() {
 	local clusters scenarios histories programs tables
 	scenarios=$(go list ./sync/reconcile)
-	histories=$(go list ./sim/history)
+	histories=$(go list ./test/history)
 	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
 	mapfile -t programs < <(go list "$@" $(packages_with 'exec\.Command.*("go"|"sh"|"bash"|quorate,)') | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}"))
 	mapfile -t tables < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}" "${programs[@]}"))
@@ -109,18 +109,18 @@ all() {
 long_test() { go_test -tags=integration,soak -count=1 -timeout=12h "$@"; }
 
 # the chaos suite: SEEDS (200) seeds from FIRST (1); SEED=n replays one
-soak_chaos() { long_test -run='^Test(Chaos|Scenarios)$' ./sim/chaos -args -seeds "${SEEDS:-200}" -first "${FIRST:-1}" -seed "${SEED:-0}"; }
+soak_chaos() { long_test -run='^Test(Chaos|Scenarios)$' ./test/chaos -args -seeds "${SEEDS:-200}" -first "${FIRST:-1}" -seed "${SEED:-0}"; }
 
 # roll the etcd members that a real Kubernetes API server uses
-soak_kubernetes() { long_test -run='^TestRolloutOfTheEtcdThatKubernetesUses$' ./sim/chaos; }
+soak_kubernetes() { long_test -run='^TestRolloutOfTheEtcdThatKubernetesUses$' ./test/chaos; }
 
 # disable each safety rule and feature in turn, and check that a test fails; MUTANTS=regexp selects some
-soak_mutants() { go run ./sim/chaos/mutate -only "${MUTANTS:-}"; }
+soak_mutants() { go run ./test/chaos/mutate -only "${MUTANTS:-}"; }
 
 # generated histories: SEEDS (300) seeds from FIRST (1); SHRINK=false skips shrinking; HISTORY='WORD…' replays a line
 soak_histories() {
 	# Without hack/testreport, which would keep the findings back until a test ends.
-	go test -vet=off -tags=integration -count=1 -timeout=12h -v -run='^TestHistories$' ./sim/history -args \
+	go test -vet=off -tags=integration -count=1 -timeout=12h -v -run='^TestHistories$' ./test/history -args \
 		-seeds "${SEEDS:-300}" -first "${FIRST:-1}" -shrink="${SHRINK:-true}" -history "${HISTORY:-}" -traces "${TRACES:-}" -log="${LOG:-false}" |
 		grep --line-buffered -vE '^ *(=== |--- PASS)'
 }
@@ -138,13 +138,13 @@ soak_approvals() { long_test -run='^TestAChangeThatWaits' ./sync/reconcile -args
 soak_removals() { long_test -run='^TestEveryRemoval' ./sync/reconcile -args -every-removal-fault; }
 
 # the long scripts, such as a key rotation and a Kubernetes upgrade; SCRIPTS=regexp selects some
-soak_scripts() { long_test -run="^Test(Gitea)?SoakScript$/(${SCRIPTS:-})" ./cmd/quorate; }
+soak_scripts() { long_test -run="^Test(Gitea)?SoakScript$/(${SCRIPTS:-})" ./test/e2e; }
 
 # restore etcd RESTORES (20) times, and kill the service at random points of each
-soak_restores() { long_test -run='^TestSoakScript$/restores-survive-crashes' ./cmd/quorate -args -restores "${RESTORES:-20}" -seed "${SEED:-1}"; }
+soak_restores() { long_test -run='^TestSoakScript$/restores-survive-crashes' ./test/e2e -args -restores "${RESTORES:-20}" -seed "${SEED:-1}"; }
 
 # kill leaders that have the real lease time, and fail if a standby needs over 30 s; run it on an idle computer
-soak_takeover() { long_test -run='^Test(Soak)?Script$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$' ./cmd/quorate -args -lease 0 -longest-gap 30s -seed "${SEED:-1}"; }
+soak_takeover() { long_test -run='^Test(Soak)?Script$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$' ./test/e2e -args -lease 0 -longest-gap 30s -seed "${SEED:-1}"; }
 
 # create SEEDS (20) clusters while AWS's reads lag by up to five minutes
 soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./sync/reconcile -args -stale-seeds "${SEEDS:-20}"; }
@@ -153,7 +153,7 @@ soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./sync/
 soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -rollouts "${ROLLOUTS:-100}"; }
 
 # ROLLOUTS (10) rollouts of WORKERS (200) workers under churn, of which none may halt, and the same with a bad template
-soak_large-churn() { long_test -run='^TestChurn' ./sim/history -args -rollouts "${ROLLOUTS:-10}" -workers "${WORKERS:-200}"; }
+soak_large-churn() { long_test -run='^TestChurn' ./test/history -args -rollouts "${ROLLOUTS:-10}" -workers "${WORKERS:-200}"; }
 
 # the product's tables and scenarios under the race detector; TESTS=regexp selects some
 soak_race() { go_test -race -tags=integration -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/...; }
@@ -161,23 +161,23 @@ soak_race() { go_test -race -tags=integration -timeout=2h -run="${TESTS:-.}" ./a
 # compare the simulator with moto, also by creating and deleting every test manifest in both
 soak_moto() {
 	command -v moto_server >/dev/null || { echo "moto is missing; install it with: pip install 'moto[server]'" && return 1; }
-	long_test ./sim/contract
+	long_test ./test/moto
 }
 
 # create every typical cluster with kops and with Quorate, and check that the other finds nothing to change
-soak_kops-clusters() { long_test -run='^TestKops(CreatedCluster|FindsNoChanges)' ./sim/kopstest -args -all-clusters; }
+soak_kops-clusters() { long_test -run='^TestKops(CreatedCluster|FindsNoChanges)' ./test/kops -args -all-clusters; }
 
 # compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED (1) on
-soak_kops-manifests() { long_test -run='^TestKopsAndQuorate' ./sim/kopstest -args -manifests "${MANIFESTS:-60}" -seed "${SEED:-1}"; }
+soak_kops-manifests() { long_test -run='^TestKopsAndQuorate' ./test/kops -args -manifests "${MANIFESTS:-60}" -seed "${SEED:-1}"; }
 
 # make over 60 foreign changes one by one, and compare what kops and Quorate keep
-soak_kops-foreign() { long_test -run='^TestKopsKeepsNothing' ./sim/kopstest -args -one-by-one; }
+soak_kops-foreign() { long_test -run='^TestKopsKeepsNothing' ./test/kops -args -one-by-one; }
 
 # give kops and Quorate the same ten faults, and compare how many nodes each replaces; FAULTS=regexp selects some
-soak_kops-faults() { long_test -run='^TestKopsStops' ./cmd/quorate -args -faults "${FAULTS:-.}"; }
+soak_kops-faults() { long_test -run='^TestKopsStops' ./test/e2e -args -faults "${FAULTS:-.}"; }
 
 # let kops and Quorate roll SEEDS (30) generated busy clusters, from FIRST (1) on, under the real scheduler
-soak_kops-busy() { long_test -run='^TestBusyClusters$' ./cmd/quorate -args -busy-seeds "${SEEDS:-30}" -busy-first "${FIRST:-1}"; }
+soak_kops-busy() { long_test -run='^TestBusyClusters$' ./test/e2e -args -busy-seeds "${SEEDS:-30}" -busy-first "${FIRST:-1}"; }
 
 # give kops and Quorate the same edits, their reverts and the upgrades along UPGRADE_PATH, and compare their requests; EDITS=regexp selects some
 soak_kops-writes() {
@@ -185,12 +185,12 @@ soak_kops-writes() {
 	for version in $versions; do
 		[ "$version" = 1.36.2 ] || make --no-print-directory "bin/kops-$version" || return
 	done
-	long_test -run="^TestWritesMatchKops$/(${EDITS:-})" ./sim/kopstest -args -all-edits -upgrade-path "$versions"
+	long_test -run="^TestWritesMatchKops$/(${EDITS:-})" ./test/kops -args -all-edits -upgrade-path "$versions"
 }
 
 # roll workers beside your own build of the cluster autoscaler, at the path CLUSTER_AUTOSCALER; SCRIPTS=regexp selects some
 soak_autoscaler() {
-	long_test -run="^TestRealAutoscaler$//(${SCRIPTS:-})" ./cmd/quorate -args -cluster-autoscaler "${CLUSTER_AUTOSCALER:-}" -patience 15m
+	long_test -run="^TestRealAutoscaler$//(${SCRIPTS:-})" ./test/e2e -args -cluster-autoscaler "${CLUSTER_AUTOSCALER:-}" -patience 15m
 }
 
 # adopt and roll a cluster of each of KOPS_VERSIONS, and upgrade kops by KOPS_UPGRADES; each kops takes minutes to build
@@ -199,18 +199,18 @@ soak_kops-versions() {
 	for version in $versions ${upgrades//:/ }; do
 		[ "$version" = 1.36.2 ] || make --no-print-directory "bin/kops-$version" || return
 	done
-	long_test -run='^TestKops(Versions|Upgrades)$' ./cmd/quorate -args -kops-versions "$versions" -kops-upgrades "$upgrades"
+	long_test -run='^TestKops(Versions|Upgrades)$' ./test/e2e -args -kops-versions "$versions" -kops-upgrades "$upgrades"
 }
 
 # adopt a cluster that kops and Terraform made; needs terraform and micromamba
 soak_terraform() {
 	make --no-print-directory bin/terraform-aws &&
 		TERRAFORM_PROVIDER=$(dirname "$(find "$PWD/bin/terraform-aws/plugins" -name 'terraform-provider-aws_*')") \
-			long_test -run='^TestKopsSlowScript$/terraform' ./cmd/quorate
+			long_test -run='^TestKopsSlowScript$/terraform' ./test/e2e
 }
 
 # run make e2e-aws against the simulated region, also with Ctrl-C, a step that fails, and a role that lacks an action
-soak_e2e-aws() { long_test -run='^TestKopsSlowScript$/e2e-aws' ./cmd/quorate; }
+soak_e2e-aws() { long_test -run='^TestKopsSlowScript$/e2e-aws' ./test/e2e; }
 
 # as root, install the chart and the image of a release under a real kubelet, roll a cluster, and upgrade; needs micromamba
 soak_chart() {
@@ -224,7 +224,7 @@ soak_whole-cluster() {
 	if [ -n "${ETCD_MANAGER:-}" ]; then
 		install "$ETCD_MANAGER" bin/machines/etcd-manager || return
 	fi
-	go test -tags machines -count=1 -timeout 3h -v -run '^TestWholeCluster$' ./sim/realmachines "${flags[@]}"
+	go test -tags machines -count=1 -timeout 3h -v -run '^TestWholeCluster$' ./test/wholecluster "${flags[@]}"
 }
 
 # fuzz each fuzz test for FUZZTIME (60s)

@@ -7,10 +7,10 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/topology"
 )
 
 // listCorrectedDrift returns the drift that the plan corrects in the resources that isWritten accepts.

@@ -5,13 +5,13 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/topology"
 )
 
 // newStartRecord returns the audit record of a reconcile that is about to apply its plan.

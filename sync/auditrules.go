@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // auditRules appends a record if quorate.yaml has changed since the head that was accepted before. It returns once the Git host has

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/watchdog"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/view/notify"
 )
 

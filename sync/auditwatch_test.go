@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // kindCollector is a receiver that keeps the kinds of its notices.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/backups"

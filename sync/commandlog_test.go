@@ -13,11 +13,11 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 func TestTheServiceAuditsACommandThatWasKilled(t *testing.T) {

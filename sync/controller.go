@@ -9,10 +9,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/watchdog"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -21,7 +22,6 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // Repository is the source of the manifests. [gitrepo.Repo] implements it.

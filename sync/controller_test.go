@@ -20,11 +20,12 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -34,8 +35,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // fakeBranch is an in-memory repository with one branch.

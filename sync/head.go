@@ -6,11 +6,11 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 const repositoryName = status.RepositoryName

@@ -9,13 +9,13 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // openHost opens the Git host of a repository. If no kind of host is configured and there is no API credential, statuses are

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/lease"
-	"github.com/quorate/quorate/topology"
 )
 
 // A leaseKeeper acquires the leases of clusters during one term as the leader.

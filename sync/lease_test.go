@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // twoCommits is a repository whose branch main is at newer. The tag v1 and the branch reset are at its parent, older.

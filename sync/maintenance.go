@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // forecastHorizon is the longest delay with which a growing etcd database schedules an extra reconcile. Slower growth is left to

@@ -3,8 +3,8 @@ package sync
 import (
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"

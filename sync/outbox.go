@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/watchdog"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // defaultFlushInterval is how often statuses are retried if no poll interval is configured.

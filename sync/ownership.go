@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )

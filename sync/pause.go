@@ -10,12 +10,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/topology"
 )
 
 const (

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/web"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/identity"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 func TestOnlyTheHeadOfAReachableRepositoryIsConfirmed(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -20,7 +21,6 @@ import (
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // A repository is the watched Git repository, together with the mirrors, outputs and state that the service keeps for it. It is

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {

@@ -10,11 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 func TestFailingReviewsReachTheNotifierAndTheMetrics(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/sync/rollouts"
 )
 
 // rolloutAuditRecord returns the audit record of a finished rollout. Its ID is deterministic, so that the next leader can append

@@ -11,15 +11,15 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/review"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // mergeIndexTime is how long a Git host may take to associate a commit with the pull request that merged it. That is mostly seconds.

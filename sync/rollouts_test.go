@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/sync/rollouts"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // A lateHost knows the pull request of a commit only once it has indexed the merge.

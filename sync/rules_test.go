@@ -27,13 +27,12 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sim/sketchtest"
-	"github.com/quorate/quorate/sim/statetest"
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
@@ -45,8 +44,9 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
+	"github.com/quorate/quorate/test/framework/statetest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 var update = flag.Bool("update", false, "rewrite what the service says in the scripts")

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // largeRepository is a bare repository that is written with git fast-import.

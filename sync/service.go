@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/signature"

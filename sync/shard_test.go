@@ -6,13 +6,13 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // branchWithFolders lists only the units in the requested folder.

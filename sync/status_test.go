@@ -17,13 +17,13 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/sim/statetest"
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/statetest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // fakeNotes is the notes ref of a remote, in memory.

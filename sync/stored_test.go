@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/formattest"
+	"github.com/quorate/quorate/test/framework/formattest"
 )
 
 func TestStoredFormats(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/queue"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 func TestUpgradeStepsSurviveARestart(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // observeAPIAddresses reads the API load balancer's addresses from its network interfaces, because ELB does not report the

@@ -12,8 +12,8 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 type autoScalingGroupResponses struct {

@@ -11,7 +11,7 @@ import (
 
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // foreignTagsMaxAge is how long a cluster may overlook a load balancer that a user has retagged to be that cluster's.

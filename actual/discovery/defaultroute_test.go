@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/topology"
 )
 
 // A routedWorld has one instance in a subnet without a route table of its own, and two gateways.

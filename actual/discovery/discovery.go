@@ -12,9 +12,9 @@ import (
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/instancetype"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A discovery is the working state while [Observe] reads one cluster from AWS, in up to three rounds of concurrent calls. The

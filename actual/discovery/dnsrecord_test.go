@@ -12,7 +12,7 @@ import (
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // createHostedZone creates a hosted zone and returns its ID. The zone is private if vpc is not empty.

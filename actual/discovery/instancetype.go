@@ -10,8 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/instancetype"
 )
 
 // observeInstanceTypes describes the EC2 instance types that the caller asked for. It uses a filter, because with a list of names

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // The secret can be replaced between the writes of the addon and of the channel. Timestamps do not reveal that; the hash does.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // The sequential rounds of calls in an observation, and their number.

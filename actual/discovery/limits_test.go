@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestRulesOfMoreGroupsThanAFilterTakesAreRead(t *testing.T) {

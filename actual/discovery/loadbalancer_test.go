@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // The cloud controller creates a load balancer for each Service of type LoadBalancer, and gives it the cluster's tags.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func (w *world) createOIDCProvider(issuer string, tags topology.Tags) (arn string) {

@@ -3,7 +3,7 @@ package discovery
 import (
 	"testing"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestIdentifyResourceGivenByID(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // queueResponses describes the cluster's only queue, that of the node termination handler. It is read by name, because SQS cannot

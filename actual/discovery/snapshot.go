@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Snapshots finds the cluster's etcd snapshots by the tags that were copied from their volumes, which need not exist any more.

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // ObserveStore returns state with the cluster's files and secrets from the kops state store added. base is the URL of the cluster's

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // IsEtcdCreated reports whether etcd-manager has created the etcd cluster whose backup store is at the URL backups.

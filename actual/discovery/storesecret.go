@@ -3,7 +3,7 @@ package discovery
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // storeSecrets returns the desired secrets that exist. It never reads their content, and ignores all other secrets.

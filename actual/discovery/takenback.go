@@ -7,7 +7,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // retaggedKinds are the kinds whose ownership tag kops changes to "shared" when a manifest names them by ID.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A workerFixture is a cluster with one worker group, and the inputs that the group was created from.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // tolerateAccessDenied wraps the AWS calls that read one kind of resource, so that "access denied" marks the kind as unreadable

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // observeVolumes reads all volumes of the cluster, including root volumes and Kubernetes volumes. A narrower filter would miss

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func (w *world) associateCIDR(vpc, cidr string) {

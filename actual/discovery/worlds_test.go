@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/mototest"
+	"github.com/quorate/quorate/test/framework/mototest"
 )
 
 // image exists in both the simulator and moto.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // etcdEvidence is the observed state of one etcd cluster: main, events or cilium.

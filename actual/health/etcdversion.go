@@ -5,9 +5,9 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // checkEtcdVersion adds a finding for each etcd cluster that etcd-manager has failed to upgrade.

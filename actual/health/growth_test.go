@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // growingCluster is what AWS shows of a control plane. Each member has a group, an instance and a volume of its own name.

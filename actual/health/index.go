@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An index sorts the instances and pods once, so that no check searches all of them for each group, workload or failure.

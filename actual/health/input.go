@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // evidence is the state of a cluster according to AWS, etcd and Kubernetes, together with what Quorate is doing to it.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // FailedJoins counts the instances of one group that were removed before they joined. An autoscaler removes each before it is

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // InstanceSpec describes a group's instances as the manifest specifies them. It is used in explanations of launch failures.

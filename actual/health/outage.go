@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An Outage is an etcd cluster that has lost quorum, or may have. The zero value is no outage.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // circumstances are the operations and faults that the property test combines.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A State is the health of a cluster in one word.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // This file gives each case of a finding a clock of its own. With one clock for all, the nodes and pods that come and go in a

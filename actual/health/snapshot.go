@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // snapshotRetryDelay is how long to wait after a failed snapshot before starting another.

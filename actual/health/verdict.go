@@ -1,6 +1,6 @@
 package health
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 // A Verdict answers the question of quorate check: does the cluster work, with everything that it should have? Its values complete
 // the sentence "The cluster is …".

@@ -3,7 +3,7 @@ package health
 import (
 	"testing"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 func TestOnlyASteadyOrStoppedClusterHasAGoodVerdict(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // checkWorkers adds a finding for each failing worker, and one if no worker is ready. A worker that boots or is being removed

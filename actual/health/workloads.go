@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Workload is the movable pods of one Deployment, StatefulSet or other controller. The zero value is one that does not exist.

@@ -4,7 +4,7 @@
 // and the permits are checked after the table, and do not rely on it. See docs/adr/group-status.md.
 package admission
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 // An Action is a row of the table. Its value is the row's heading in the docs.
 type Action string

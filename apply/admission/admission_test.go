@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/doctest"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/test/framework/doctest"
 )
 
 var update = flag.Bool("update", false, "regenerate the table in docs/concepts/how-quorate-works.md")

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 var (

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/netutil"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Gate asks [Allow] at the moment of acting, and is the only issuer of a worker's permit. It lasts for one reconcile, and is safe for

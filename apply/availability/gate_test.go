@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A world is what a gate observes.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Owed has what each load balancer has had since the work on the cluster began. It belongs to the load balancer, so a rename, a revert

@@ -23,9 +23,9 @@ import (
 	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // ResetAfter is how long a count is kept after the last thing that it has counted.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // observeCapacities remembers the capacity of each worker group that is being rolled.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxExtensions is how often waits with a known end may move the deadline without progress in between. A bake time that begins

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // The delay after a refusal doubles from firstRefusalDelay up to maxRefusalDelay. IAM needs about a minute to apply a new policy.

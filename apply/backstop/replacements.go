@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxRounds is how often a group's nodes are replaced for the same reason without a day at rest. A user may well mark a new node with

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestOneChangeReplacesANodeOnce(t *testing.T) {

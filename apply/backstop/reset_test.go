@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func haltRollout(c *cluster) {

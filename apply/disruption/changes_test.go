@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // setNonZero sets v to a non-zero value.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // IsIrreversible reports whether a change cannot be undone: it moves control-plane nodes or API servers to a newer minor

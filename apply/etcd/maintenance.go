@@ -11,10 +11,10 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Input is what maintenance is decided from. Current is observed again after each task.

@@ -6,10 +6,10 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // repairNoSpace frees as much space as possible, and disarms the alarm if that is enough. It reports nothing if a rollout raises

@@ -3,7 +3,7 @@ package etcd
 import (
 	"cmp"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // Maintenance is what one run did to free space in etcd.

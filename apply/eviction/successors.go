@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // FindShortfall returns a failure if a workload that had this many ready pods lacks some that the drains answer for, unless it is ignored.

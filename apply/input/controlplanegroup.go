@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A ControlPlaneGroup holds the facts about one control-plane group.

@@ -3,7 +3,7 @@ package input
 import (
 	"cmp"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // isKeptInRollback reports whether a rollback must leave an instance alone. It undoes only what came after the last good template,

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Limits are what apply/backstop allows the operations of one reconcile. The zero value limits nothing.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Mode determines what one reconcile may do. Only decideMode in sync/reconcile chooses it.

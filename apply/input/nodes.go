@@ -1,10 +1,10 @@
 package input
 
 import (
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // RequireKubernetes returns a wait if there is no access to Kubernetes, unless the group's instances may be removed without a drain.

@@ -2,10 +2,10 @@ package input
 
 import (
 	"github.com/quorate/quorate/apply/admission"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Admit returns what an action on a group must wait for, or the zero condition.

@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // awaitSkew is the only check that keeps a worker group or a node pool from getting a version of Kubernetes, or a new CA, before

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Stored is what the state store has for [Cluster.WithStatuses].

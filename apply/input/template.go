@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A GroupState is why a group could get its new launch template before its turn.

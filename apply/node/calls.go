@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Calls take a control-plane node out of service, and return it to service.

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // CompleteWorkerHooks is [Remover.completeHooks] for a worker group as it was observed.

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // fakeDrainer returns the same result for every drain.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // CheckImage returns a condition if the AMI in a version of the group's launch template no longer exists. A failed call returns

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // executeMove performs one action of a node's replacement, such as a snapshot, a drain or the termination, and records its effect

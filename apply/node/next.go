@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // A Replacement holds the current facts about the instance of one control-plane group that is being replaced. The zero value of

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // notStarted returns a replacement that has not started, and that nothing blocks.

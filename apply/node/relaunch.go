@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/quorate/quorate/apply/admission"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // relaunchDelay is the time from a failed launch that an autoscaler has canceled to the next attempt.

@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // KeepForWorkers notes what the removal of a group's workers still uses, so that the end of the reconcile does not give it back. wait is

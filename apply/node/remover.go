@@ -25,12 +25,12 @@ import (
 	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Kubernetes drains nodes; [kubeclient.Cluster] implements it.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // cordonWorkers cordons the workers of all stopping groups before any is drained, so that no pod moves to another worker only

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // RaiseSurge gives a group count instances beyond its size, by a higher desired capacity. kops detaches old instances instead. But Auto

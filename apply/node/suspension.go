@@ -9,7 +9,7 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // launchProcess is the Auto Scaling process that a scale-down suspends. Otherwise an autoscaler would replace the removed

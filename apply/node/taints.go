@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // patchesPerRun limits how many taints or annotations are set or removed at once, which keeps the step of a large group well within

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Undrained removes instances without draining them. The caller must authorize the AWS calls in the context, with

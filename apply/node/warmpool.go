@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // RenewWarmPool terminates the warm pool instances that the plan replaces. Nothing runs on them, so it terminates all at once.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // NewWorker returns the facts about an instance that the observation has. The caller adds what the operation has decided.

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestWhichLoadBalancersAWorkerLeaves(t *testing.T) {

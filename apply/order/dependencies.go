@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // implicitDependencies maps a kind to a kind that it depends on although none of its fields refers to it:

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestOrderWithANewEtcdRelease(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // withoutGroupTemplates leaves out the launch templates that the step of their group writes.

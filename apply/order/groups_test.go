@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // planNewTemplate returns a plan that gives a group a launch template with a new key pair, and creates another resource.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // orderMemberReplacements orders the replacement of etcd volumes, one node at a time, in the same node order as a rollout. These

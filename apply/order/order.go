@@ -23,7 +23,7 @@ import (
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Step is one change and its position in the order.

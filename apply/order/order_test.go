@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func subnet(name string) topology.Subnet {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // phases holds the changes of a plan, grouped by phase. The fields are in the order in which the phases run.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // rolesAfterControlPlane is the order in which the other roles are rolled. kops replaces bastions first. Quorate replaces them

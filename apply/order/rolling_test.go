@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // rolloutOrder returns the names of the groups in the order in which they are rolled.

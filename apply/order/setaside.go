@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // SetAside returns the steps of a plan in which the given ones will not run. The steps that need one of those are set aside too.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Status holds the state that decides the rollout order, by Auto Scaling group. A missing group has the zero state.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // orderStop orders a plan that stops the cluster. Alarms are turned off first. The workers stop next,

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // migrationPlan returns a plan that replaces a Classic load balancer with a network load balancer.

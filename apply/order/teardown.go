@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // orderTeardown orders the deletion of a cluster:

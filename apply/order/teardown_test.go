@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Deleting a cluster takes several reconciles, so any of its resources may be gone already.

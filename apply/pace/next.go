@@ -3,7 +3,7 @@ package pace
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 

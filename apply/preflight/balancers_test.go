@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // runCheck runs check for the creation of r and for an update of its field, and expects the same findings from both. It also

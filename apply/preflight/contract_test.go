@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/mototest"
+	"github.com/quorate/quorate/test/framework/mototest"
 )
 
 var motoServer mototest.Server

@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/instancetype"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // checkImages checks that each changed launch template has an image that exists, fits the root volume, and matches the

@@ -11,11 +11,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/launchtemplate"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // dry is the DryRun value of every mutating call in this package. A test in internal/archtest checks for it by name.

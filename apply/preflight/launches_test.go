@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/smithy-go"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // fakeDryRun responds to a dry run of RunInstances with an error code.

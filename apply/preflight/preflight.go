@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Change is one change of the plan to check.

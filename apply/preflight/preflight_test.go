@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/topology"
 )
 
 // deny makes the region deny the IAM actions, both in calls and in IAM's simulator.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // CheckRole asks IAM whether the caller may create and delete every resource that the cluster owns, and replace the instances of

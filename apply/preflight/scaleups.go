@@ -1,7 +1,7 @@
 package preflight
 
 import (
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A scaleUp is a number of instances that the plan adds to a group.

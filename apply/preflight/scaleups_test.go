@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestRunningInstancesNeedNoQuota(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // simulations holds one simulation for each resource kind, and for each of the pseudo-kinds below. A service-linked role has its

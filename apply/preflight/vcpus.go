@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/instancetype"
 )
 
 // An instanceClass is a set of instance families that share a vCPU quota (Amazon EC2 User Guide, "Amazon EC2 instance type

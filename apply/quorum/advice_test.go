@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func (s observed) withNewInstance(id string, age time.Duration) observed {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // HoldsNoVolume reports whether the node's instance provably runs no etcd member: AWS shows that each of its volumes is free.

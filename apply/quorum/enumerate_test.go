@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // The tests enumerate all inputs of Decide with up to seven members, except for two symmetries: the order of the members, and the

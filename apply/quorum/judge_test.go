@@ -1,6 +1,6 @@
 package quorum
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 // referenceDecide is a slow, independent implementation of Decide. Decide compares a count with the majority. The reference tries
 // every subset of the voters, and checks whether it outnumbers the rest. It shares no code with the package, and reads only the

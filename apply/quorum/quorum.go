@@ -11,8 +11,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Answer is the outcome of a Verdict. Stricter answers are smaller. The zero value is the strictest, so an unset verdict never

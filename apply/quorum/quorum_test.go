@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/testsize"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 const maxMembers = 7 // the largest size that the etcd FAQ recommends

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // CheckRemoval is the quorum gate: it decides whether the instance of a group may be taken out of service now. Every other

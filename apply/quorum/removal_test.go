@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/sim/testsize"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 type observed struct{ actual.ControlPlane }

@@ -3,8 +3,8 @@ package quorum
 import (
 	"slices"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A rule is one reason not to proceed.

@@ -3,7 +3,7 @@ package quorum
 import (
 	"testing"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestVerdictReasons(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // NextForControlPlane returns the next repair action for a control-plane group. A termination still needs [ApplyGate].

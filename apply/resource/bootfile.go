@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Boot files are the state store files that a group's instances read at boot. They belong to the launch template version that the

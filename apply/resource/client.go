@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Config holds the dependencies and inputs of a [Client].

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/creation"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Create creates a resource. For an Auto Scaling group it first writes the state store files that the instances read at boot. It

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // creationTracker collects the changes that one reconcile makes to the cluster's [creation.Log].

@@ -10,8 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // createHostedZone creates a zone, as a user does before creating a cluster, and makes it the cluster's zone. The zone is private

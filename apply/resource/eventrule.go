@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // eventRules returns the handler for EventBridge rules. A rule's ID is its ARN.

@@ -3,7 +3,7 @@ package resource
 import (
 	"net/netip"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // The fixtures below are the resources of a small cluster, as package desired would build them.

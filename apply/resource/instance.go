@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // DetachVolume detaches a volume. The request names the instance, so it fails if the volume has moved to another one.

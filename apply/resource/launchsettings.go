@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/format"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // locateLaunchSettings returns where the settings with that digest are archived: beside the group's boot files. The name follows from

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxTagValue is EC2's limit, in characters.

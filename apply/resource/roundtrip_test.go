@@ -10,12 +10,12 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/sketchtest"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 // Resources created from a manifest must be observed exactly as desired, and deleted ones must be gone. If apply and actual

@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An s3Path is the location of an object or folder in S3.

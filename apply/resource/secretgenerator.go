@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Keys generates keysets and secrets as kops does. It returns their content by path, relative to the cluster's folder, and does

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // setUpSnapshots returns a simulated region with one etcd volume. advance moves both the region's clock and that of snapshots.

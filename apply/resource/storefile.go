@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/kopskeys"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // storeFiles returns the handler for files in the state store. A file's ID is its path.

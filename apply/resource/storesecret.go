@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopskeys"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // storeSecrets returns the handler for secrets in the state store. A secret's ID is its path. An existing secret is never

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // tagChange lists the tags to set on a resource and to remove from it. It never contains reserved keys ("aws:…").

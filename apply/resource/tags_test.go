@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestTagChangeSetsAndDropsTagsButSkipsReservedOnes(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // dnsGracePeriod is how long the old load balancer is kept after DNS records have moved to the new one. Route 53 propagates a

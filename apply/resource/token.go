@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // tokenWindow is how long a client token is reused. After that, a resource that a user has deleted can be created again.

@@ -3,9 +3,9 @@ package resource
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // BusyWith returns the condition "AWS is still busy with <what>", which tells the user why a change waits for a later reconcile.

@@ -28,9 +28,9 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/mototest"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/mototest"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // zoneAssociations returns the handler for associations between the cluster's private hosted zone and a VPC. The ID is "<zone

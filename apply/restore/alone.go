@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A WaitingPlan is a plan that waits for a window, a freeze or the order of environments. A restore does not wait for those, so its

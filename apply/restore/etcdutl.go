@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 const (

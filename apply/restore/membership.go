@@ -3,7 +3,7 @@ package restore
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Membership is the member list of one etcd cluster after etcd-manager has restored it.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {

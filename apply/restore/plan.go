@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // New returns a restore that rebuilds the etcd volumes and the API servers of a topology. The caller adds the request, its

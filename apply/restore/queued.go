@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // leaveQueue starts a queued restore, or cancels it.

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // State is what one reconcile knows about the requested, running and past restores of a cluster.

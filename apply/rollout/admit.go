@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // withoutDrain is the drains argument of [State.MayReplace] for an action that evicts nothing.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Baseline is the state of the cluster before the first change of a rollout. Failures that it lists are only warnings.

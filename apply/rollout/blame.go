@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // findWorkloadCause returns a cause if an evicted workload is overdue, fails on the group's new nodes or does not fit them, and

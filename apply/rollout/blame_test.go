@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // newWorkloadFailure has replaced i-a1, and with it one of the three pods of web. That one is now on i-new.

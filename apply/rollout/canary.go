@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/eviction"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Probation has the first nodes of a change. The others wait until those have shown that it does no harm.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // updateCauses records, for each rolling group, the evidence against its new nodes that rolls it back. A group that has halted

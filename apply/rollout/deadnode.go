@@ -10,11 +10,11 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // minOutage is how long an outage lasts before a user is asked to confirm a replacement. It is the delay of a notification, and

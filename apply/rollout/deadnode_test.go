@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // newHungControlPlane returns three nodes that the plan replaces. Neither the API nor etcd has answered for a minute.

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/eviction"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Evictions decides which workers may be drained now, and which of their pods may leave.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // placeWeb replaces the pods of the Deployment web with one for each word: a node such as a1, the same with a ! for a pod that

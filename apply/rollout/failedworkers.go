@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // NextForControlPlane returns whether a control-plane group finishes, halts or rolls back now. Empty advice leaves the group to repairs.

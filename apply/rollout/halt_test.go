@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
 )
 
 func TestAHaltKeepsTheReasonWhyAWSRefusedItsRollback(t *testing.T) {

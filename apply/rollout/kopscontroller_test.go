@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestKopsControllerIsRestartedOnePodAtATime(t *testing.T) {

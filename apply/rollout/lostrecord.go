@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // rebuild corrects a new record if the groups' tags show that the rollout has begun already. The attempt is halted, but

@@ -3,9 +3,9 @@ package rollout
 import (
 	"testing"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestNewNodesAreStillJudgedWithoutTheRecord(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Input is what one step of a plan is decided from. Earlier steps may have changed the cluster, so it adds what was read when

@@ -3,7 +3,7 @@ package rollout
 import (
 	"testing"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 )
 

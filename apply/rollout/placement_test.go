@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestForecast(t *testing.T) {

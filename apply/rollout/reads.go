@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // NeedsAddons reports whether the observation for [Advance] must include the installed addons.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/eviction"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Record is the persistent state of a cluster's latest rollout. It is stored as JSON. The zero value means that there has

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/eviction"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // syncRollout starts a new record if a rollout begins, and restarts the attempt after a new commit or a retry. It also records

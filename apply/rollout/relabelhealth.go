@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxClockSkew is how far the API server's clock may be behind the one that has timed a change of labels.

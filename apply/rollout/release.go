@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // ReleasePins lets the groups that Terraform or a user has pinned follow $Latest once the plan is applied, because changes made

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/eviction"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Removals compares the [Removal] of a record with one observation, and says when the next nodes may go.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // newScaleDown returns a rollout that removes group a. Node i-a1 runs the only pod of the Deployment web.

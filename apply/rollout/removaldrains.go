@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // RecordRemoval records the workloads on an instance that is about to be drained. limit is how long their evicted pods may

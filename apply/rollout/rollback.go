@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 // rollBackControlPlane first gives a halted group the last launch template version that worked, and then terminates the failed

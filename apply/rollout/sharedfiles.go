@@ -3,7 +3,7 @@ package rollout
 import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // recordSharedBootFiles tags the instances whose [topology.SharedBootFiles] the plan overwrites. Later plans no longer show that

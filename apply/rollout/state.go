@@ -2,10 +2,10 @@ package rollout
 
 import (
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // State is the record of a rollout after one observation, with what decides the replacements that begin in this reconcile. It is not

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Prefixes of the keys under which the health of checks, addons, evicted pods and relabeled nodes is tracked. Instances and

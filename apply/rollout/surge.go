@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Protect returns the action that gives all members of a group scale-in protection, so that only Quorate chooses which one ends. Auto

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/availability"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // findTargetProblems records a problem for each new or relabeled worker that is not healthy in a load balancer which its group serves.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/availability"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestANewWorkerMustBeHealthyInTheLoadBalancersThatItsGroupServes(t *testing.T) {

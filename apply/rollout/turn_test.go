@@ -11,11 +11,11 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A lineup is a cluster in which a commit gives the groups cp, db and web a new launch template. Each has one Ready node.

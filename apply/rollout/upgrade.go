@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // MayAffectEtcd reports whether a step writes the state store or an etcd volume, and so must wait for [BeforeEtcdChange].

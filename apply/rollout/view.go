@@ -6,10 +6,10 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A view is one observation and one plan, indexed for the rollout. It has no history, and never changes.

@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // IsActive reports whether the cluster stops, is stopped, or starts.

@@ -12,20 +12,20 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
 )
 
 // An applier applies manifests for quorate apply and quorate restore, one cluster at a time, and shows the progress.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/sync/view/bundle"
+	"github.com/quorate/quorate/sync/bundle"
 )
 
 // addBundleFlag adds --bundle, and makes the command write the bundle after it has checked all clusters. cmd.RunE must be set.

@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/bundle"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/view/bundle"
 	"github.com/quorate/quorate/sync/view/findings"
 )
 

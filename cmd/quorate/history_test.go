@@ -15,10 +15,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // runAsEve runs shell commands in a folder, with Eve as the author of commits.

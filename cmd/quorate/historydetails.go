@@ -9,9 +9,9 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // listDetails returns the indented lines below an entry: its commits with their fields, what they do not explain, and its drift.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/rollouts"
 )
 
 // printEntry prints one line for the entry, and its commits and drift below that. It removes control characters, because any user

@@ -3,8 +3,8 @@ package main
 import (
 	"testing"
 
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 func TestASummaryOfStepsNamesTheResources(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/permissions"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/topology"
 )
 
 // iamPolicyOptions holds the flags of quorate iam-policy.

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/access"
 )

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // A localChange is a command's change to one cluster, which a service may manage.

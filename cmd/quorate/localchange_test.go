@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // addService stores the status of a service that has other manifests than the fixture.
@@ -63,7 +63,7 @@ func TestThePrintedIDConfirmsStaleManifests(t *testing.T) {
 }
 
 func TestASecretOfAManagedClusterIsAuditedWithoutItsValue(t *testing.T) {
-	manifest, err := os.ReadFile("testdata/small.yaml")
+	manifest, err := os.ReadFile("../../test/e2e/testdata/small.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestInterruptedCommandPrintsOneLineAndExits130(t *testing.T) {
 	defer stderr.Close()
 	terminal := os.Stderr
 	os.Stderr = stderr
-	code := run(ctx, []string{"plan", "testdata/small.yaml"})
+	code := run(ctx, []string{"plan", "../../test/e2e/testdata/small.yaml"})
 	os.Stderr = terminal
 	if text, err := os.ReadFile(stderr.Name()); code != 130 || string(text) != "quorate: interrupted\n" {
 		t.Errorf("got exit code %d and stderr %q (read error: %v), want 130 and only \"quorate: interrupted\"", code, text, err)

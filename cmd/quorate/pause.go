@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"

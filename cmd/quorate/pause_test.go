@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/state"

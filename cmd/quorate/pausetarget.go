@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
 )
 
 // pauseTarget holds the flags that pause and resume share.

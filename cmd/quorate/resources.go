@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
 )
 
 // renderResources prints the AWS resources of the selected cluster, for quorate render --resources. It runs kops offline.

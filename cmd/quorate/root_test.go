@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -14,10 +15,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // runnableCommands returns the visible leaf commands at or below c. It skips completion, which Cobra documents itself.
+var update = flag.Bool("update", false, "rewrite the reference of the commands")
+
 func runnableCommands(c *cobra.Command) (all []*cobra.Command) {
 	if c.Name() == "completion" {
 		return nil

@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func rotateCommand() *cobra.Command {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/web"

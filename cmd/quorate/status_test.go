@@ -19,11 +19,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/web"
-	"github.com/quorate/quorate/topology"
 )
 
 // serveClusters serves the API's cluster list, and requires the bearer token "hush". Below /broken, the newest commit has a

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // ErrNoKops means that [Prober.Find] found no kops binary. Find's error is wrapped with it.

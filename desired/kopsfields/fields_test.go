@@ -16,11 +16,11 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 var otherKops = flag.String("kops", "", "the kops binary to ask instead of the default one")

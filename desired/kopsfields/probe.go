@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // The indices of [probeValues].

@@ -8,8 +8,8 @@ import (
 	"path"
 	"strings"
 
-	"github.com/quorate/quorate/desired/instancetype"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/instancetype"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A queryAction identifies a call of AWS's Query API.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/terraform"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // collectResult converts the output of `kops create` and `kops update` to a Result. If the request has Sketch set, the result has

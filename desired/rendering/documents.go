@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Paths below a cluster's folder.

@@ -3,7 +3,7 @@ package rendering
 import (
 	"strings"
 
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // newWorkspace prepares a sandbox whose only network is the proxy.

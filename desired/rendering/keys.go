@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // Keys runs kops to generate the keysets and secrets in request.Generate, and returns their content by path. They are never

@@ -5,7 +5,7 @@ import (
 	"encoding/base64"
 	"regexp"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // These limit the extra runs of kops that search for more problems after the first.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/desired/instancetype"
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/instancetype"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // facts are the data about the AWS account and the cluster's existing resources from which the proxy answers kops, and kops's

@@ -15,12 +15,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/rendertest"
-	"github.com/quorate/quorate/sim/testprocess"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/instancetype"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/rendertest"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // newRenderer returns a Renderer that uses the given cache directory instead of the shared one.

@@ -1,6 +1,6 @@
 package rendering
 
-import "github.com/quorate/quorate/desired/instancetype"
+import "github.com/quorate/quorate/internal/instancetype"
 
 // A Request holds every input of a rendering, in which kops computes a cluster's resources and files from its manifests: equal
 // requests to the same version of kops have the same [Result]. It contains no private key. kops sees placeholders for the

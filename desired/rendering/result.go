@@ -1,7 +1,7 @@
 package rendering
 
 import (
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Result is what kops would create for a [Request].

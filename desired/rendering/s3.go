@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // serveS3 implements the S3 calls of kops on an in-memory state store. path is BUCKET or BUCKET/KEY.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/desired/kopsbin"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An updateInput is everything that `kops update cluster` can see. It is also the cache key, so it leaves out whatever does not

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // An ExpandFunc is [Expander.Expand] bound to a context.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 func TestNondeterministicTemplatesAreRejected(t *testing.T) {

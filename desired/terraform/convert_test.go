@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The inputs are what a future kops might write. Real kops output is converted in the tests of desired and sim/kopstest.
+// The inputs are what a future kops might write. Real kops output is converted in the tests of desired and test/kops.
 func TestUnknownTerraformIsRejectedByName(t *testing.T) {
 	const volume = "resource \"aws_ebs_volume\" \"a\" {\n  size = 20\n  tags = {Name = \"a\"}\n%s}\n"
 	for want, config := range map[string]string{

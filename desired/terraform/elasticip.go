@@ -1,6 +1,6 @@
 package terraform
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 // convertElasticIP treats an address without a Name tag as an existing one that the cluster does not own. For a subnet with
 // publicIP, kops's Terraform output wrongly allocates a new address.

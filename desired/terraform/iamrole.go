@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // providerARN matches the ARN of an OIDC provider. The submatch is its issuer, without the scheme.

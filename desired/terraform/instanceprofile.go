@@ -1,6 +1,6 @@
 package terraform
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 func convertInstanceProfile(b *block) topology.Resource {
 	return topology.InstanceProfile{

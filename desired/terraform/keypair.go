@@ -3,7 +3,7 @@ package terraform
 import (
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func convertKeyPair(b *block) topology.Resource {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func convertLaunchTemplate(b *block) topology.Resource {

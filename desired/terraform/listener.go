@@ -1,6 +1,6 @@
 package terraform
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 func convertListener(b *block) topology.Resource {
 	action := b.nestedBlock("default_action")

@@ -3,7 +3,7 @@ package terraform
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func convertNATGateway(b *block) topology.Resource {

@@ -1,6 +1,6 @@
 package terraform
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 func convertQueue(b *block) topology.Resource {
 	policy := topology.PolicyWithoutAccount(b.fileAttr("policy"), b.resourceName(), b.Account)

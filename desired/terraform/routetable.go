@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func convertRouteTable(b *block) topology.Resource {

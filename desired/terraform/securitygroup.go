@@ -3,7 +3,7 @@ package terraform
 import (
 	"maps"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func convertSecurityGroup(b *block) topology.Resource {

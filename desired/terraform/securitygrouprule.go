@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // convertSecurityGroupRule converts a rule. It represents "all ports" as -1, as AWS reports it.

@@ -1,6 +1,6 @@
 package terraform
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 func convertTargetGroup(b *block) topology.Resource {
 	check := b.nestedBlock("health_check")

@@ -3,7 +3,7 @@ package terraform
 import (
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // convertVolume converts an etcd volume. kops's etcd tag has the value MEMBER/MEMBER,MEMBER,…: the volume's own member, and then

@@ -3,7 +3,7 @@ package terraform
 import (
 	"cmp"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func convertVPC(b *block) topology.Resource {

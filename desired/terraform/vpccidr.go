@@ -1,6 +1,6 @@
 package terraform
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 func convertVPCCIDR(b *block) topology.Resource {
 	cidr := parsePrefix(b.stringAttr("cidr_block"))

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxRepeats is how often a plan says the same about different resources before it says it once for all. One group that differs

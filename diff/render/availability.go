@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // availabilityLine returns the text of the Availability row: what the plan means for the API and for running pods.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestReplacingANATGatewayCutsEgress(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // FirstPlan explains the plan of a cluster that exists in AWS, and that Quorate has never applied.

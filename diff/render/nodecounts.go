@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // countNodes counts, by role, the nodes that the plan replaces and those that it removes without a replacement.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestTheRollbackRowIsAboutTheWholeChange(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A Rollout describes which instances a plan replaces, in which order, after which safety checks, and how long that takes. It

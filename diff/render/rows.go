@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // This file has the texts of the rows that [Summarize] puts together. The Availability row is in availability.go.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/quorate/quorate/sync/view/bundle"
+	"github.com/quorate/quorate/sync/bundle"
 )
 
 func main() {

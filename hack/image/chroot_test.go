@@ -120,7 +120,7 @@ const schedule = `
 
 func TestTheProgramRunsInItsImage(t *testing.T) {
 	c := newContainer(t)
-	manifest, err := os.ReadFile("../../cmd/quorate/testdata/small.yaml")
+	manifest, err := os.ReadFile("../../test/e2e/testdata/small.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-// Command instancetypes generates the table of EC2 instance types in desired/instancetype.
+// Command instancetypes generates the table of EC2 instance types in internal/instancetype.
 //
 // It queries every enabled region of the account, because no region offers all types. `make instance-types` runs it.
 // Credentials and endpoints come from the environment of the AWS SDK.
@@ -20,9 +20,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/instancetype"
 )
 
 func main() {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/desired/instancetype"
+	"github.com/quorate/quorate/internal/instancetype"
 	"github.com/quorate/quorate/sim/awssim"
 )
 

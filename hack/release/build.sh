@@ -9,7 +9,7 @@ number=${version#v} # as packages count
 [[ $number =~ ^[0-9]+\.[0-9]+\.[0-9]+ ]] || number=0.0.0-g$number
 export SOURCE_DATE_EPOCH="${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}" LC_ALL=C TZ=UTC
 # With its version in the name, the bundled kops does not replace the one that a user has installed.
-kops=kops-$(sed -n 's/.*DefaultVersion = "\(.*\)"$/\1/p' desired/kopsbin/find.go)
+kops=kops-$(sed -n 's/.*DefaultVersion = "\(.*\)"$/\1/p' internal/kopsbin/find.go)
 out=$PWD/dist/release
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -6,7 +6,7 @@ fail() { echo "release-test: $*" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || fail "chroot needs root: sudo make release-test"
 command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
 [ -f dist/release/SHA256SUMS ] || fail "there is no release: make release"
-programs=(quorate "kops-$(sed -n 's/.*DefaultVersion = "\(.*\)"$/\1/p' desired/kopsbin/find.go)")
+programs=(quorate "kops-$(sed -n 's/.*DefaultVersion = "\(.*\)"$/\1/p' internal/kopsbin/find.go)")
 arch=$(dpkg --print-architecture)
 work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT

@@ -18,7 +18,7 @@ var answers = []struct {
 		question: "is it halted?",
 		ask:      "apply.Report.Halts",
 		name:     "HaltsWithoutRollback",
-		files:    []string{"apply/halts.go", "condition/rollout.go"},
+		files:    []string{"apply/halts.go", "internal/condition/rollout.go"},
 	},
 	{
 		question: "has a regression halted it?",
@@ -36,7 +36,7 @@ var answers = []struct {
 		question: "how much of its time has a template used?",
 		ask:      "groupstatus.Trial.ReadySince",
 		name:     "Excused",
-		files:    []string{"topology/groupstatus/trial.go"},
+		files:    []string{"internal/groupstatus/trial.go"},
 	},
 	{
 		question: "which pods does a drain answer for?",
@@ -68,7 +68,7 @@ var answers = []struct {
 		name:     "TagHalted",
 		files: []string{
 			"apply/repair.go", "apply/repair/repair.go", "apply/template.go",
-			"topology/groupstatus/marks.go", "topology/groupstatus/tags.go",
+			"internal/groupstatus/marks.go", "internal/groupstatus/tags.go",
 		},
 	},
 	{
@@ -81,13 +81,13 @@ var answers = []struct {
 		question: "what does one of those tags say?",
 		ask:      "actual.Facts.Marks",
 		name:     "ParseFields",
-		files:    []string{"topology/groupstatus/marks.go"},
+		files:    []string{"internal/groupstatus/marks.go"},
 	},
 	{
 		question: "is the group rolling, or halted?",
 		ask:      "groupstatus.Marks.IsRolling or IsHalted",
 		name:     "WithHalt",
-		files:    []string{"apply/input/cluster.go", "topology/groupstatus/marks.go", "topology/groupstatus/tags.go"},
+		files:    []string{"apply/input/cluster.go", "internal/groupstatus/marks.go", "internal/groupstatus/tags.go"},
 	},
 	{
 		question: "has a rollout begun?",
@@ -95,7 +95,7 @@ var answers = []struct {
 		name:     "TagRolledFrom",
 		files: []string{
 			"apply/repair/repair.go", "apply/rollout/wayback.go", "apply/template.go",
-			"topology/groupstatus/marks.go", "topology/groupstatus/tags.go",
+			"internal/groupstatus/marks.go", "internal/groupstatus/tags.go",
 		},
 	},
 	{
@@ -133,7 +133,7 @@ var answers = []struct {
 func TestEachQuestionHasOneAnswer(t *testing.T) {
 	users := map[string][]string{} // by name
 	for pkg := range packageImports(t) {
-		if strings.HasPrefix(pkg, "sim/") {
+		if isTestCode(pkg) {
 			continue
 		}
 

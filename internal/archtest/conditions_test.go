@@ -24,7 +24,7 @@ func TestEveryConditionIsUsedWithItsParameters(t *testing.T) {
 	declared := declaredConditions(t)
 	used := map[string]bool{"ReconcileCrashed": true} // condition.Recover creates it
 	for dir := range packageImports(t) {
-		if dir == "condition" {
+		if dir == "internal/condition" {
 			continue
 		}
 		for name, file := range parseSources(t, dir) {
@@ -50,7 +50,7 @@ func TestEveryConditionIsUsedWithItsParameters(t *testing.T) {
 func declaredConditions(t *testing.T) map[string][]string {
 	t.Helper()
 	declared := map[string][]string{}
-	for name, file := range parseSources(t, "condition") {
+	for name, file := range parseSources(t, "internal/condition") {
 		ast.Inspect(file, func(n ast.Node) bool {
 			spec, is := n.(*ast.ValueSpec)
 			if !is || len(spec.Values) != 1 {
@@ -125,7 +125,7 @@ var mayInspectMessages = map[string]string{
 	"internal/awscall/failedcall.go":        "it finds the text that was wrapped around the SDK's error",
 	"internal/awscall/explain.go":           "it renders AWS's errors",
 	"apply/preflight/launches.go":           "EC2 names what it refused only in its message",
-	"desired/kopsbin/run.go":                "kops reports a full disk as text",
+	"internal/kopsbin/run.go":               "kops reports a full disk as text",
 	"desired/rendering/proxy.go":            "kops reports a missing checksum as text",
 	"sync/hosts/host/gitlabstatus.go":       "it posts a pending status again only if its text has changed",
 	"sync/state/pause.go":                   "it asks only whether the operator has given the same reason as before",
@@ -136,7 +136,7 @@ var mayInspectMessages = map[string]string{
 
 func TestNoDecisionDependsOnMessageText(t *testing.T) {
 	for dir := range packageImports(t) {
-		if dir == "condition" || dir == "sync/schedule" || strings.HasPrefix(dir, "sim/") {
+		if dir == "internal/condition" || dir == "sync/schedule" || isTestCode(dir) {
 			continue
 		}
 		for name, file := range parseSources(t, dir) {

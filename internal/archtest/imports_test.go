@@ -54,6 +54,9 @@ func isOutsideModule(dir string) bool {
 	return name == "testdata" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || err == nil
 }
 
+// isTestCode reports whether a package belongs to the simulators or the suites, and not to the product.
+func isTestCode(pkg string) bool { return matchesAny([]string{"sim/...", "test/..."}, pkg) }
+
 // matchesAny reports whether pkg is in the list, or matches one of its "x/..." patterns.
 func matchesAny(list []string, pkg string) bool {
 	return slices.ContainsFunc(list, func(entry string) bool {
@@ -132,13 +135,13 @@ func TestForbiddenImportsAreDetected(t *testing.T) {
 		"a worker's moves import the pace":     {"apply/node", module + "apply/pace", "must not know why a node goes"},
 		"the gate imports the rollout":         {"apply/availability", module + "apply/rollout", "must not know why a node goes"},
 		"a view imports the reconcile":         {"sync/view/notify", module + "sync/reconcile", viewReason},
-		"a view imports apply":                 {"sync/view/audit", module + "apply/node", viewReason},
+		"a view imports apply":                 {"sync/view/metrics", module + "apply/node", viewReason},
 		"apply reads a plan":                   {"apply", module + "diff", ""},
 		"sync joins the stages":                {"sync", module + "sync/reconcile", ""},
 		"a pattern is not a prefix":            {"cmd/quorate", module + "syncing", "cmd/quorate must not import syncing"},
 		"a package imports its grandparent":    {"sync/view/web", module + "sync", "must not import its parent"},
-		"the model uses a library":             {"topology", "golang.org/x/exp/maps", "only the standard library"},
-		"the model uses the standard library":  {"topology", "net/netip", ""},
+		"the model uses a library":             {"internal/topology", "golang.org/x/exp/maps", "only the standard library"},
+		"the model uses the standard library":  {"internal/topology", "net/netip", ""},
 		"AWS types in a pure stage":            {"diff", "github.com/aws/aws-sdk-go-v2/service/ec2/types", "stay at the edges"},
 		"a second package accesses Git":        {"sync", "github.com/go-git/go-git/v5", "only sync/git/gitrepo accesses Git"},
 	} {
@@ -203,7 +206,7 @@ func TestPackagesThatDecideImportNoClient(t *testing.T) {
 
 // Every function that does I/O takes a context.
 func TestOperationsAndHealthArePure(t *testing.T) {
-	stages := []string{"actual/health", "apply/action", "apply/backstop", "apply/eviction", "topology/groupstatus", "apply/input"}
+	stages := []string{"actual/health", "apply/action", "apply/backstop", "apply/eviction", "internal/groupstatus", "apply/input"}
 	for _, pkg := range append(stages, operations...) {
 		for name, file := range parseSources(t, pkg) {
 			ast.Inspect(file, func(n ast.Node) bool {

@@ -16,7 +16,7 @@ var stages = []struct {
 	dir   string
 	table bool
 }{
-	{"topology", false},
+	{"internal/topology", false},
 	{"desired/terraform", false},
 	{"actual/discovery", true},
 	{"diff", true},
@@ -40,7 +40,7 @@ func parseFile(t *testing.T, name string) *ast.File {
 func listKinds(t *testing.T) []string {
 	t.Helper()
 	var names []string
-	for _, d := range parseFile(t, "topology/kind.go").Decls {
+	for _, d := range parseFile(t, "internal/topology/kind.go").Decls {
 		list, ok := d.(*ast.GenDecl)
 		if !ok || list.Tok != token.VAR || list.Specs[0].(*ast.ValueSpec).Names[0].Name != "allKinds" {
 			continue
@@ -55,7 +55,7 @@ func listKinds(t *testing.T) []string {
 		})
 	}
 	if len(names) == 0 {
-		t.Fatal("found no kinds in allKinds of topology/kind.go")
+		t.Fatal("found no kinds in allKinds of internal/topology/kind.go")
 	}
 	return names
 }

@@ -71,7 +71,7 @@ func findRemovals(pkg string, file *ast.File) (found []string) {
 
 func TestOnlyOnePackageRemovesNodes(t *testing.T) {
 	for pkg := range packageImports(t) {
-		if strings.HasPrefix(pkg, "sim/") {
+		if isTestCode(pkg) {
 			continue
 		}
 		for name, file := range parseSources(t, pkg) {
@@ -113,7 +113,7 @@ func TestNodeRemovalElsewhereIsDetected(t *testing.T) {
 var retiredNames = map[string][]string{
 	"apply/node":           {"removal", "Roll"},
 	"apply/rollout":        {"Baseline.Balancers", "isIdle"},
-	"topology/groupstatus": {"Machine.IsIdle"},
+	"internal/groupstatus": {"Machine.IsIdle"},
 }
 
 func TestWhatTheWorkerGateReplacedStaysGone(t *testing.T) {

@@ -41,7 +41,7 @@ var permitUsers = map[string][]string{
 
 func TestOnlyListedFilesIssuePermits(t *testing.T) {
 	for dir := range packageImports(t) {
-		if strings.HasPrefix(dir, "sim/") {
+		if isTestCode(dir) {
 			continue
 		}
 		for name, file := range parseSources(t, dir) {

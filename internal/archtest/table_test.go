@@ -18,9 +18,9 @@ const (
 // must be in use.
 var importRules = map[string]importRule{
 	// The model, which all stages share.
-	"topology":             {nil, "all stages import the model, so it must not import any of them"},
-	"topology/groupstatus": {[]string{"topology"}, "every stage may read a status, so it must not import any of them"},
-	"condition": {
+	"internal/topology":    {nil, "all stages import the model, so it must not import any of them"},
+	"internal/groupstatus": {[]string{"internal/topology"}, "every stage may read a status, so it must not import any of them"},
+	"internal/condition": {
 		[]string{"internal/printable"},
 		"every package that waits or refuses imports it, so it may import only text formatting",
 	},
@@ -28,16 +28,16 @@ var importRules = map[string]importRule{
 	// Render: from manifests to the desired state.
 	"desired": {
 		[]string{
-			"condition", "desired/instancetype", "desired/kopsbin", "desired/kopsspec", "desired/rendering", "internal/confirm",
-			"internal/printable", "topology",
+			"internal/condition", "internal/instancetype", "internal/kopsbin", "desired/kopsspec", "desired/rendering", "internal/confirm",
+			"internal/printable", "internal/topology",
 		},
 		pureStageReason,
 	},
-	"desired/channel":      {[]string{"internal/netutil"}, "it reads kops's channel, and does not depend on manifests"},
-	"desired/instancetype": {nil, "it holds only AWS's data about instance types"},
-	"desired/kopsbin":      {[]string{"internal/netutil", "internal/sandbox", "internal/watchdog"}, "it finds and runs kops, and does not depend on manifests"},
+	"desired/channel":       {[]string{"internal/netutil"}, "it reads kops's channel, and does not depend on manifests"},
+	"internal/instancetype": {nil, "it holds only AWS's data about instance types"},
+	"internal/kopsbin":      {[]string{"internal/netutil", "internal/sandbox", "internal/watchdog"}, "it finds and runs kops, and does not depend on manifests"},
 	"desired/kopsfields": {
-		[]string{"desired/kopsbin", "desired/kopsspec", "internal/durable"},
+		[]string{"internal/kopsbin", "desired/kopsspec", "internal/durable"},
 		"it asks kops for field names and types, and never sees the values of a manifest",
 	},
 	"desired/kopsspec": {
@@ -46,34 +46,34 @@ var importRules = map[string]importRule{
 	},
 	"desired/rendering": {
 		[]string{
-			"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/kopsspec", "desired/terraform", "internal/netutil",
-			"topology",
+			"desired/channel", "internal/instancetype", "internal/kopsbin", "desired/kopsspec", "desired/terraform", "internal/netutil",
+			"internal/topology",
 		},
 		"it runs kops on a request, and does not depend on Git or AWS",
 	},
 	"desired/templates": {
-		[]string{"desired/kopsbin", "desired/kopsspec", "internal/durable"},
+		[]string{"internal/kopsbin", "desired/kopsspec", "internal/durable"},
 		"it runs kops to expand files, wherever they come from",
 	},
-	"desired/terraform": {[]string{"topology"}, "it only converts text to topology values"},
+	"desired/terraform": {[]string{"internal/topology"}, "it only converts text to topology values"},
 
 	// Observe: read the actual state.
 	"actual": {
 		[]string{
-			"condition", "desired/instancetype", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable",
-			"topology", "topology/groupstatus",
+			"internal/condition", "internal/instancetype", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable",
+			"internal/topology", "internal/groupstatus",
 		},
 		"stages do not import each other, so that each can be read, tested and replaced on its own",
 	},
 	"actual/discovery": {
 		[]string{
-			"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/awscall", "internal/durable",
-			"internal/format", "internal/kopsstore", "internal/printable", "topology", "topology/groupstatus",
+			"actual", "internal/condition", "internal/instancetype", "internal/awsapi", "internal/awscall", "internal/durable",
+			"internal/format", "internal/kopsstore", "internal/printable", "internal/topology", "internal/groupstatus",
 		},
 		"it only reads AWS, and does not depend on plans",
 	},
 	"actual/health": {
-		[]string{"actual", "condition", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable", "topology"},
+		[]string{"actual", "internal/condition", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable", "internal/topology"},
 		pureStageReason,
 	},
 	"actual/history": {
@@ -82,9 +82,9 @@ var importRules = map[string]importRule{
 	},
 
 	// Compare: compute and format the plan.
-	"diff": {[]string{"condition", "internal/karpenter", "internal/printable", "topology", "topology/groupstatus"}, pureStageReason},
+	"diff": {[]string{"internal/condition", "internal/karpenter", "internal/printable", "internal/topology", "internal/groupstatus"}, pureStageReason},
 	"diff/render": {
-		[]string{"condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "topology"},
+		[]string{"internal/condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "internal/topology"},
 		"it formats a plan, and must not be able to change or apply one",
 	},
 
@@ -93,131 +93,131 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/backstop",
 			"apply/creation", "apply/disruption", "apply/etcd", "apply/input", "apply/node", "apply/order", "apply/pace", "apply/quorum",
-			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff",
+			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "internal/condition", "diff",
 			"internal/awsapi", "internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample",
-			"internal/netutil", "internal/printable", "topology", "topology/groupstatus",
+			"internal/netutil", "internal/printable", "internal/topology", "internal/groupstatus",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
-	"apply/action":    {[]string{"actual", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
-	"apply/admission": {[]string{"condition"}, "it is one table"},
+	"apply/action":    {[]string{"actual", "apply/order", "internal/condition", "diff", "internal/topology"}, "it defines plain values"},
+	"apply/admission": {[]string{"internal/condition"}, "it is one table"},
 	"apply/availability": {
 		[]string{
-			"actual", "apply/disruption", "apply/input", "condition", "diff", "internal/awscall", "internal/kube", "internal/netutil",
-			"topology",
+			"actual", "apply/disruption", "apply/input", "internal/condition", "diff", "internal/awscall", "internal/kube", "internal/netutil",
+			"internal/topology",
 		},
 		"it keeps workers in service, and must hold even if the status, the pace and the halts are wrong",
 	},
 	"apply/backstop": {
 		[]string{
-			"apply/action", "apply/availability", "apply/creation", "apply/input", "apply/order", "condition", "diff",
-			"internal/confirm", "internal/printable", "topology", "topology/groupstatus",
+			"apply/action", "apply/availability", "apply/creation", "apply/input", "apply/order", "internal/condition", "diff",
+			"internal/confirm", "internal/printable", "internal/topology", "internal/groupstatus",
 		},
 		pureStageReason,
 	},
-	"apply/creation": {[]string{"condition", "topology"}, pureStageReason},
+	"apply/creation": {[]string{"internal/condition", "internal/topology"}, pureStageReason},
 	"apply/disruption": {
-		[]string{"condition", "diff", "internal/awscall", "topology"},
+		[]string{"internal/condition", "diff", "internal/awscall", "internal/topology"},
 		"it classifies changes and issues permits; its callers run the checks that justify a permit",
 	},
 	"apply/etcd": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/quorum", "condition", "diff",
-			"internal/etcdstatus", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/quorum", "internal/condition", "diff",
+			"internal/etcdstatus", "internal/printable", "internal/topology",
 		},
 		operationReason,
 	},
-	"apply/eviction": {[]string{"actual/health", "internal/kube", "topology"}, pureStageReason},
+	"apply/eviction": {[]string{"actual/health", "internal/kube", "internal/topology"}, pureStageReason},
 	"apply/input": {
 		[]string{
-			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "condition", "diff",
-			"internal/confirm", "topology", "topology/groupstatus",
+			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "internal/condition", "diff",
+			"internal/confirm", "internal/topology", "internal/groupstatus",
 		},
 		"it defines plain values, and which template a group launches",
 	},
 	"apply/node": {
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption",
-			"apply/input", "apply/quorum", "apply/resource", "condition", "diff", "internal/awsapi", "internal/awscall",
-			"internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "topology", "topology/groupstatus",
+			"apply/input", "apply/quorum", "apply/resource", "internal/condition", "diff", "internal/awsapi", "internal/awscall",
+			"internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "internal/topology", "internal/groupstatus",
 		},
 		"it removes nodes for all operations, and does not decide which ones go",
 	},
-	"apply/order": {[]string{"actual/health", "apply/disruption", "diff", "internal/printable", "topology"}, pureStageReason},
-	"apply/pace":  {[]string{"condition", "internal/printable", "topology"}, pureStageReason},
+	"apply/order": {[]string{"actual/health", "apply/disruption", "diff", "internal/printable", "internal/topology"}, pureStageReason},
+	"apply/pace":  {[]string{"internal/condition", "internal/printable", "internal/topology"}, pureStageReason},
 	"apply/preflight": {
 		[]string{
-			"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/awscall", "internal/launchtemplate",
-			"internal/printable", "topology",
+			"actual", "internal/condition", "internal/instancetype", "internal/awsapi", "internal/awscall", "internal/launchtemplate",
+			"internal/printable", "internal/topology",
 		},
 		"it checks topology values against AWS before anything is applied, and must not be able to apply them",
 	},
 	"apply/quorum": {
-		[]string{"actual", "actual/health", "apply/disruption", "condition", "internal/printable", "topology"},
+		[]string{"actual", "actual/health", "apply/disruption", "internal/condition", "internal/printable", "internal/topology"},
 		"it protects quorum, and knows only the state of the control plane and how a permit is issued",
 	},
 	"apply/repair": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/input", "apply/quorum", "condition", "internal/printable", "topology",
-			"topology/groupstatus",
+			"actual", "actual/health", "apply/action", "apply/input", "apply/quorum", "internal/condition", "internal/printable", "internal/topology",
+			"internal/groupstatus",
 		},
 		operationReason,
 	},
 	"apply/resource": {
 		[]string{
-			"actual", "actual/discovery", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/awscall",
-			"internal/format", "internal/kopskeys", "internal/kopsstore", "internal/launchtemplate", "internal/printable", "topology",
+			"actual", "actual/discovery", "apply/creation", "apply/order", "internal/condition", "diff", "internal/awsapi", "internal/awscall",
+			"internal/format", "internal/kopskeys", "internal/kopsstore", "internal/launchtemplate", "internal/printable", "internal/topology",
 		},
 		"it makes AWS calls, and no decisions; it needs internal/kopskeys to publish the public part of keysets",
 	},
 	"apply/restore": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "condition", "diff",
-			"internal/confirm", "internal/etcdstatus", "internal/keysample", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "internal/condition", "diff",
+			"internal/confirm", "internal/etcdstatus", "internal/keysample", "internal/printable", "internal/topology",
 		},
 		operationReason,
 	},
 	"apply/rollout": {
 		[]string{
 			"actual", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption", "apply/eviction",
-			"apply/input", "apply/order", "apply/pace", "apply/quorum", "condition", "diff", "internal/awscall", "internal/confirm",
-			"internal/karpenter", "internal/kube", "internal/printable", "topology", "topology/groupstatus",
+			"apply/input", "apply/order", "apply/pace", "apply/quorum", "internal/condition", "diff", "internal/awscall", "internal/confirm",
+			"internal/karpenter", "internal/kube", "internal/printable", "internal/topology", "internal/groupstatus",
 		},
 		operationReason,
 	},
 	"apply/stop": {
-		[]string{"actual", "actual/health", "apply/action", "apply/input", "condition", "diff", "topology"},
+		[]string{"actual", "actual/health", "apply/action", "apply/input", "internal/condition", "diff", "internal/topology"},
 		operationReason,
 	},
-	"apply/teardown": {[]string{"apply/action", "apply/order", "condition", "diff", "internal/printable", "topology"}, operationReason},
+	"apply/teardown": {[]string{"apply/action", "apply/order", "internal/condition", "diff", "internal/printable", "internal/topology"}, operationReason},
 
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates", "diff",
+			"actual/health", "apply", "apply/input", "internal/condition", "desired", "internal/kopsbin", "desired/templates", "diff",
 			"diff/render", "internal/awsapi", "internal/awscall", "internal/batch", "internal/confirm", "internal/durable",
 			"internal/etcdbackup", "internal/format", "internal/prices", "internal/printable", "internal/watchdog", "sync/...",
-			"topology",
+			"internal/topology",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
 	"sync/access": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "condition",
-			"desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
+			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "internal/condition",
+			"desired", "desired/channel", "internal/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
 			"desired/templates", "internal/awsapi", "internal/awscall", "internal/durable", "internal/etcdbackup",
 			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kopskeys", "internal/kopsstore",
 			"internal/kubeclient", "internal/netutil", "internal/printable", "sync/backups", "sync/leader", "sync/queue",
 			"sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease",
-			"sync/reconcile/planning", "sync/reconcile/records", "sync/rules", "sync/state", "sync/status", "sync/view/bundle",
-			"sync/view/findings", "topology",
+			"sync/reconcile/planning", "sync/reconcile/records", "sync/rules", "sync/state", "sync/status", "sync/bundle",
+			"sync/view/findings", "internal/topology",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "condition", "internal/awscall", "internal/durable", "internal/format", "internal/kopsstore", "internal/netutil",
-			"internal/watchdog", "sync/reconcile/lease", "sync/state", "topology",
+			"apply", "internal/condition", "internal/awscall", "internal/durable", "internal/format", "internal/kopsstore", "internal/netutil",
+			"internal/watchdog", "sync/reconcile/lease", "sync/state", "internal/topology",
 		},
 		"it elects a leader without knowing what the leader does",
 	},
@@ -225,83 +225,83 @@ var importRules = map[string]importRule{
 	"sync/reconcile": {
 		[]string{
 			"actual", "actual/health", "apply", "apply/action", "apply/backstop", "apply/creation", "apply/etcd", "apply/eviction",
-			"apply/input", "apply/order", "apply/restore", "apply/rollout", "condition", "desired", "diff", "diff/render",
+			"apply/input", "apply/order", "apply/restore", "apply/rollout", "internal/condition", "desired", "diff", "diff/render",
 			"internal/awsapi", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
 			"internal/printable", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift", "sync/reconcile/identity",
 			"sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning", "sync/reconcile/records",
-			"sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "topology",
+			"sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "internal/topology",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
 	"sync/backups": {
 		[]string{
-			"condition", "desired", "internal/awscall", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
+			"internal/condition", "desired", "internal/awscall", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
 			"sync/state",
 		},
 		"it lists and verifies backups, and makes no decisions about plans",
 	},
 	"sync/reconcile/bootfiles": {
 		[]string{
-			"actual", "actual/discovery", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "diff",
-			"internal/awsapi", "internal/karpenter", "internal/kopskeys", "internal/kopsstore", "topology",
+			"actual", "actual/discovery", "desired", "internal/kopsbin", "desired/kopsfields", "desired/rendering", "diff",
+			"internal/awsapi", "internal/karpenter", "internal/kopskeys", "internal/kopsstore", "internal/topology",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
 	},
 	"sync/reconcile/drift": {
 		[]string{
-			"apply/backstop", "condition", "desired", "diff", "internal/confirm", "internal/durable", "internal/printable",
-			"sync/hosts/commitstatus", "sync/state", "topology", "topology/groupstatus",
+			"apply/backstop", "internal/condition", "desired", "diff", "internal/confirm", "internal/durable", "internal/printable",
+			"sync/hosts/commitstatus", "sync/state", "internal/topology", "internal/groupstatus",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",
 	},
 	"sync/reconcile/identity": {
 		[]string{
-			"actual", "actual/discovery", "apply/creation", "condition", "desired", "internal/awsapi", "internal/awscall",
-			"internal/confirm", "internal/kopsstore", "sync/state", "topology",
+			"actual", "actual/discovery", "apply/creation", "internal/condition", "desired", "internal/awsapi", "internal/awscall",
+			"internal/confirm", "internal/kopsstore", "sync/state", "internal/topology",
 		},
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
 	"sync/reconcile/lease": {[]string{"internal/format", "internal/watchdog"}, "it decides who may change a cluster, independently of the change and of where the lease is stored"},
 	"sync/reconcile/pinning": {
-		[]string{"actual", "condition", "desired", "diff", "internal/printable", "topology"},
+		[]string{"actual", "internal/condition", "desired", "diff", "internal/printable", "internal/topology"},
 		"it chooses AMIs from an observation, and does not call AWS",
 	},
 	"sync/reconcile/planning": {
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/disruption", "apply/input", "apply/order", "apply/preflight",
-			"apply/quorum", "apply/restore", "apply/rollout", "condition", "desired", "desired/channel", "desired/kopsbin",
+			"apply/quorum", "apply/restore", "apply/rollout", "internal/condition", "desired", "desired/channel", "internal/kopsbin",
 			"desired/rendering", "diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/confirm", "internal/durable",
 			"internal/etcdbackup", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/prices",
 			"internal/printable", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records", "sync/reconcile/restoring",
-			"sync/reconcile/upgradepath", "topology", "topology/groupstatus",
+			"sync/reconcile/upgradepath", "internal/topology", "internal/groupstatus",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
 	"sync/reconcile/records": {
 		[]string{
 			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi",
-			"sync/reconcile/identity", "sync/state", "topology/groupstatus",
+			"sync/reconcile/identity", "sync/state", "internal/groupstatus",
 		},
 		"it stores records, and makes no decisions",
 	},
 	"sync/reconcile/restoring": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/preflight", "apply/restore", "condition", "desired", "diff",
-			"internal/confirm", "internal/etcdbackup", "sync/reconcile/identity", "sync/reconcile/records", "topology",
+			"actual", "actual/health", "apply", "apply/preflight", "apply/restore", "internal/condition", "desired", "diff",
+			"internal/confirm", "internal/etcdbackup", "sync/reconcile/identity", "sync/reconcile/records", "internal/topology",
 		},
 		"it reads and stores what the rules in apply/restore need, and changes no AWS resource",
 	},
 	"sync/reconcile/upgradepath": {
-		[]string{"actual", "condition", "desired", "desired/channel", "diff", "sync/reconcile/bootfiles", "topology"},
+		[]string{"actual", "internal/condition", "desired", "desired/channel", "diff", "sync/reconcile/bootfiles", "internal/topology"},
 		"it chooses Kubernetes versions from an observation, and does not plan or apply",
 	},
 	"sync/review": {
 		[]string{
-			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
+			"apply", "internal/condition", "desired", "internal/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
 			"internal/confirm", "internal/printable", "internal/watchdog", "sync/rules", "sync/git/changelog", "sync/git/gitrepo",
 			"sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/state",
-			"sync/status", "sync/view/rollouts", "sync/view/statustext", "topology",
+			"sync/status", "sync/rollouts", "sync/view/statustext", "internal/topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},
@@ -312,13 +312,13 @@ var importRules = map[string]importRule{
 	},
 	"sync/status": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/action", "apply/etcd", "apply/quorum", "condition", "desired", "diff", "diff/render",
-			"internal/karpenter", "internal/printable", "internal/zoneloss", "sync/rules", "topology",
+			"actual", "actual/health", "apply", "apply/action", "apply/etcd", "apply/quorum", "internal/condition", "desired", "diff", "diff/render",
+			"internal/karpenter", "internal/printable", "internal/zoneloss", "sync/rules", "internal/topology",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
 	"sync/upgrade": {
-		[]string{"desired", "desired/channel", "desired/kopsbin", "desired/templates", "sync/git/gitrepo", "sync/git/manifests"},
+		[]string{"desired", "desired/channel", "internal/kopsbin", "desired/templates", "sync/git/gitrepo", "sync/git/manifests"},
 		"it edits files, and must not be able to reach a cluster",
 	},
 
@@ -332,7 +332,7 @@ var importRules = map[string]importRule{
 		"it knows Git and which files belong together, but not what the manifests mean",
 	},
 	"sync/git/manifests": {
-		[]string{"condition", "desired", "desired/kopsspec", "desired/templates", "sync/git/gitrepo"},
+		[]string{"internal/condition", "desired", "desired/kopsspec", "desired/templates", "sync/git/gitrepo"},
 		"it decodes the manifests of a commit, and does not depend on its callers",
 	},
 	"sync/git/signature": {
@@ -340,7 +340,7 @@ var importRules = map[string]importRule{
 		"it verifies the commits that sync/git/gitrepo has read, and does not access Git itself",
 	},
 	"sync/hosts/commitstatus": {
-		[]string{"condition", "internal/batch", "internal/printable", "sync/state"},
+		[]string{"internal/condition", "internal/batch", "internal/printable", "sync/state"},
 		"it posts the statuses that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/hosts/host": {
@@ -352,51 +352,51 @@ var importRules = map[string]importRule{
 		"it receives webhooks in the format of each Git host, and does not depend on their consumers",
 	},
 	"sync/promotion": {
-		[]string{"condition", "desired", "sync/rules", "sync/git/gitrepo", "sync/state"},
+		[]string{"internal/condition", "desired", "sync/rules", "sync/git/gitrepo", "sync/state"},
 		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
 	"sync/rules": {
-		[]string{"condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"},
+		[]string{"internal/condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"},
 		"it decides from the risk of a plan, without AWS or Git",
 	},
 
 	// Views, which present the status.
-	"sync/view/audit": {
+	"sync/audit": {
 		[]string{"diff", "internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
-	"sync/view/bundle": {
-		[]string{"condition", "diff", "internal/printable", "sync/status", "sync/view/findings", "topology"},
+	"sync/bundle": {
+		[]string{"internal/condition", "diff", "internal/printable", "sync/status", "sync/view/findings", "internal/topology"},
 		"it redacts what it is given, and reads nothing itself",
 	},
 	"sync/view/findings": {
 		[]string{
-			"actual", "actual/health", "condition", "desired", "diff", "internal/etcdstatus", "internal/kube", "internal/printable",
-			"internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext", "topology",
+			"actual", "actual/health", "internal/condition", "desired", "diff", "internal/etcdstatus", "internal/kube", "internal/printable",
+			"internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext", "internal/topology",
 		},
 		viewReason,
 	},
-	"sync/view/metrics": {[]string{"actual/health", "desired/kopsbin", "diff", "sync/status"}, viewReason},
+	"sync/view/metrics": {[]string{"actual/health", "internal/kopsbin", "diff", "sync/status"}, viewReason},
 	"sync/view/notify": {
 		[]string{
-			"condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/state", "sync/status",
-			"sync/view/rollouts",
+			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/state", "sync/status",
+			"sync/rollouts",
 		},
 		viewReason,
 	},
-	"sync/view/rollouts": {
-		[]string{"condition", "diff", "diff/render", "internal/printable", "sync/git/changelog", "sync/state", "sync/status", "topology"},
+	"sync/rollouts": {
+		[]string{"internal/condition", "diff", "diff/render", "internal/printable", "sync/git/changelog", "sync/state", "sync/status", "internal/topology"},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},
 	"sync/view/statustext": {
-		[]string{"actual/health", "condition", "internal/printable", "sync/hosts/commitstatus", "sync/status"},
+		[]string{"actual/health", "internal/condition", "internal/printable", "sync/hosts/commitstatus", "sync/status"},
 		viewReason,
 	},
 	"sync/view/web": {
 		[]string{
-			"actual/health", "condition", "diff", "diff/render", "internal/durable", "internal/netutil", "internal/printable", "internal/watchdog", "internal/zoneloss",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/rules", "sync/state", "sync/status", "sync/view/audit",
-			"sync/view/rollouts",
+			"actual/health", "internal/condition", "diff", "diff/render", "internal/durable", "internal/netutil", "internal/printable", "internal/watchdog", "internal/zoneloss",
+			"sync/git/manifests", "sync/hosts/commitstatus", "sync/rules", "sync/state", "sync/status", "sync/audit",
+			"sync/rollouts",
 		},
 		"it shows statuses and the plans of pull requests, and page views must never cause AWS calls",
 	},
@@ -404,10 +404,10 @@ var importRules = map[string]importRule{
 	// The command line.
 	"cmd/quorate": {
 		[]string{
-			"actual", "apply", "apply/restore", "condition", "desired", "desired/kopsbin", "desired/rendering", "desired/templates",
+			"actual", "apply", "apply/restore", "internal/condition", "desired", "internal/kopsbin", "desired/rendering", "desired/templates",
 			"diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/cli", "internal/confirm", "internal/kopskeys",
-			"internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable", "sync/...", "topology",
-			"topology/groupstatus",
+			"internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable", "sync/...", "internal/topology",
+			"internal/groupstatus",
 		},
 		"it only handles flags, output and exit codes",
 	},
@@ -415,11 +415,11 @@ var importRules = map[string]importRule{
 	// Shared libraries.
 	"internal/archtest": {nil, testsOnlyReason},
 	"internal/awsapi": {
-		[]string{"condition", "internal/awscall", "internal/netutil"},
+		[]string{"internal/condition", "internal/awscall", "internal/netutil"},
 		"it wraps the AWS SDK, and does not depend on resource kinds",
 	},
 	"internal/awscall": {
-		[]string{"condition", "internal/printable"},
+		[]string{"internal/condition", "internal/printable"},
 		"packages that only decide import it, so it must not import a client",
 	},
 	"internal/batch":   {nil, "it decides when to write, without knowing what is written"},
@@ -431,63 +431,63 @@ var importRules = map[string]importRule{
 		"it opens backups, which contain every Secret, so it stays small and does not call AWS itself",
 	},
 	"internal/etcdclient": {
-		[]string{"condition", "internal/etcdstatus", "internal/keysample", "internal/printable", "topology"},
+		[]string{"internal/condition", "internal/etcdstatus", "internal/keysample", "internal/printable", "internal/topology"},
 		"it is an etcd client, and makes no decisions",
 	},
-	"internal/etcdstatus": {[]string{"topology"}, "it has only the values that the etcd client takes and returns"},
+	"internal/etcdstatus": {[]string{"internal/topology"}, "it has only the values that the etcd client takes and returns"},
 	"internal/keysample":  {nil, "the backup reader and the etcd client share it to hash keys alike, without depending on each other"},
 	"internal/kopskeys": {
-		[]string{"internal/kopsstore", "topology"},
+		[]string{"internal/kopsstore", "internal/topology"},
 		"it opens private keys, so it stays small and does not call AWS itself",
 	},
 	"internal/format": {
-		[]string{"condition", "internal/printable"},
+		[]string{"internal/condition", "internal/printable"},
 		"it knows the version of what is stored, and not its meaning",
 	},
 	"internal/kopsstore": {
-		[]string{"internal/awsapi", "internal/awscall", "internal/durable", "topology"},
+		[]string{"internal/awsapi", "internal/awscall", "internal/durable", "internal/topology"},
 		"it reads and writes documents in the state store, without knowing what they mean",
 	},
-	"internal/kube": {[]string{"internal/printable", "topology"}, "it has only the values that the Kubernetes client takes and returns"},
+	"internal/kube": {[]string{"internal/printable", "internal/topology"}, "it has only the values that the Kubernetes client takes and returns"},
 	"internal/kubeclient": {
-		[]string{"condition", "internal/format", "internal/kube", "internal/printable", "topology"},
+		[]string{"internal/condition", "internal/format", "internal/kube", "internal/printable", "internal/topology"},
 		"it is a Kubernetes client, and knows nothing about AWS but the instance of each node",
 	},
-	"internal/karpenter": {[]string{"topology"}, "it is a pure function of an addon's manifest"},
+	"internal/karpenter": {[]string{"internal/topology"}, "it is a pure function of an addon's manifest"},
 	"internal/launchtemplate": {
-		[]string{"internal/awsapi", "topology"},
+		[]string{"internal/awsapi", "internal/topology"},
 		"apply/resource and apply/preflight share it, so that a dry run sends the same template as the real call",
 	},
 	"internal/netutil":     {[]string{"internal/watchdog"}, "it bounds network calls without knowing what they are for"},
 	"internal/pathpattern": {nil, "it matches paths against patterns, without knowing what they are used for"},
-	"internal/permissions": {[]string{"topology"}, "it lists the IAM actions that the code needs, and makes no calls"},
+	"internal/permissions": {[]string{"internal/topology"}, "it lists the IAM actions that the code needs, and makes no calls"},
 	"internal/prices": {
-		[]string{"topology"},
+		[]string{"internal/topology"},
 		"it computes a cost from a topology and a price table; hack/prices fetches the prices",
 	},
 	"internal/printable": {nil, "every package that shows untrusted text imports it, so it must not import any of them"},
 	"internal/sandbox":   {nil, "it confines any program that it is given"},
 	"internal/watchdog":  {nil, "every loop and network client imports it, so it must not import any of them"},
-	"internal/zoneloss":  {[]string{"internal/printable", "topology"}, "it is a pure function of a topology"},
+	"internal/zoneloss":  {[]string{"internal/printable", "internal/topology"}, "it is a pure function of a topology"},
 
 	// The simulator, the demo and test helpers.
 	"sim/awssim": {
-		[]string{"desired/instancetype", "internal/prices", "sim/simnet"},
+		[]string{"internal/instancetype", "internal/prices", "sim/simnet"},
 		"the simulator must not copy the product's assumptions about AWS; it shares only AWS's own data on instance types and prices",
 	},
-	"sim/browsertest": {nil, "it runs a third-party browser, independently of the product"},
-	"sim/chaos": {
+	"test/framework/browsertest": {nil, "it runs a third-party browser, independently of the product"},
+	"test/chaos": {
 		[]string{
-			"actual", "apply", "apply/quorum", "condition", "desired", "desired/kopsbin", "desired/rendering", "internal/awsapi",
+			"actual", "apply", "apply/quorum", "internal/condition", "desired", "internal/kopsbin", "desired/rendering", "internal/awsapi",
 			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kubeclient", "sim/awssim",
-			"sim/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "sync", "sync/access", "sync/git/gitrepo",
-			"sync/hosts/host", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/planning", "sync/schedule", "topology",
+			"test/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "sync", "sync/access", "sync/git/gitrepo",
+			"sync/hosts/host", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/planning", "sync/schedule", "internal/topology",
 		},
 		"it assembles the service as the command line does, and injects faults around it",
 	},
-	"sim/chaos/member": {[]string{"sim/etcdmanager"}, "it only runs an etcd member"},
-	"sim/chaos/mutate": {nil, "it edits the product's source as text, and checks that a test fails"},
-	"sim/chaos/observer": {
+	"test/chaos/member": {[]string{"sim/etcdmanager"}, "it only runs an etcd member"},
+	"test/chaos/mutate": {nil, "it edits the product's source as text, and checks that a test fails"},
+	"test/chaos/observer": {
 		[]string{"sim/awssim", "sim/kopsnode", "sim/simnet"},
 		"it verifies the product, so it must query etcd and AWS with independent code",
 	},
@@ -498,81 +498,83 @@ var importRules = map[string]importRule{
 		},
 		"it gives the demo the same service as quorate run",
 	},
-	"sim/contract": {nil, testsOnlyReason},
+	"test/e2e":  {nil, testsOnlyReason},
+	"test/kops": {nil, testsOnlyReason},
+	"test/moto": {nil, testsOnlyReason},
 	"sim/demo": {
 		[]string{
 			"apply", "desired", "diff", "diff/render", "internal/awsapi", "internal/permissions", "internal/printable",
 			"sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/planning",
-			"sync/schedule", "topology",
+			"sync/schedule", "internal/topology",
 		},
 		"it drives the product from end to end, and the product does not depend on it",
 	},
-	"sim/doctest": {nil, "it only handles Markdown"},
+	"test/framework/doctest": {nil, "it only handles Markdown"},
 	"sim/etcdmanager": {
 		[]string{"sim/awssim", "sim/keyset", "sim/simnet"},
 		"it simulates etcd-manager, and must not copy the product's assumptions about it",
 	},
-	"sim/fleet": {
+	"test/fleet": {
 		[]string{
-			"desired", "desired/rendering", "sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kopstest", "sim/kubesim", "sim/rendertest",
-			"sim/testprocess", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/commitstatus",
-			"sync/reconcile", "sync/schedule", "topology",
+			"desired", "desired/rendering", "sim/awssim", "sim/keyset", "sim/kopsnode", "test/framework/kopstest", "sim/kubesim", "test/framework/rendertest",
+			"test/framework/testprocess", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/commitstatus",
+			"sync/reconcile", "sync/schedule", "internal/topology",
 		},
 		"it generates many clusters, and runs the real service on them",
 	},
-	"sim/giteatest": {[]string{"sim/testprocess"}, "it runs a third-party Git host, independently of the product"},
-	"sim/history":   {nil, testsOnlyReason},
-	"sim/keyset":    {nil, "it implements kops's keyset format, and does not depend on its users"},
-	"sim/kopsfiles": {[]string{"sim/keyset"}, "it writes kops's formats independently, to test the code that reads them"},
+	"test/framework/giteatest": {[]string{"test/framework/testprocess"}, "it runs a third-party Git host, independently of the product"},
+	"test/history":             {nil, testsOnlyReason},
+	"sim/keyset":               {nil, "it implements kops's keyset format, and does not depend on its users"},
+	"test/framework/kopsfiles": {[]string{"sim/keyset"}, "it writes kops's formats independently, to test the code that reads them"},
 	"sim/kopsnode": {
 		[]string{"sim/awssim", "sim/etcdmanager", "sim/keyset", "sim/kubesim"},
 		"it boots from kops's files as a real node does, and must not adapt to what the product writes",
 	},
-	"sim/kopstest": {
-		[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"},
+	"test/framework/kopstest": {
+		[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "test/framework/testprocess"},
 		"it runs the real kops, independently of the product",
 	},
-	"sim/kubesim":              {[]string{"sim/awssim"}, "it answers as Kubernetes does, and must not adapt to the product's client"},
-	"sim/kubetest":             {[]string{"sim/testprocess"}, "it runs the real Kubernetes, independently of the product"},
-	"sim/largeoutput":          {nil, testsOnlyReason},
-	"sim/mototest":             {[]string{"sim/testprocess"}, "it runs a third-party AWS emulator, independently of the product"},
-	"sim/realmachines":         {nil, testsOnlyReason},
-	"sim/realmachines/shop":    {nil, "it is a sample workload, independent of the product"},
-	"sim/realmachines/standin": {nil, "it replaces programs in Kubernetes' images, independently of the product"},
-	"sim/formattest": {
-		[]string{"sim/testprocess"},
+	"sim/kubesim":               {[]string{"sim/awssim"}, "it answers as Kubernetes does, and must not adapt to the product's client"},
+	"test/framework/kubetest":   {[]string{"test/framework/testprocess"}, "it runs the real Kubernetes, independently of the product"},
+	"test/largeoutput":          {nil, testsOnlyReason},
+	"test/framework/mototest":   {[]string{"test/framework/testprocess"}, "it runs a third-party AWS emulator, independently of the product"},
+	"test/wholecluster":         {nil, testsOnlyReason},
+	"test/wholecluster/shop":    {nil, "it is a sample workload, independent of the product"},
+	"test/wholecluster/standin": {nil, "it replaces programs in Kubernetes' images, independently of the product"},
+	"test/framework/formattest": {
+		[]string{"test/framework/testprocess"},
 		"the tests of any package that stores something import it",
 	},
-	"sim/rendertest": {
-		[]string{"desired/kopsbin", "desired/rendering", "sim/kopsnode", "sim/testprocess"},
+	"test/framework/rendertest": {
+		[]string{"internal/kopsbin", "desired/rendering", "sim/kopsnode", "test/framework/testprocess"},
 		"it only configures the renderer for tests",
 	},
-	"sim/resizing": {nil, testsOnlyReason},
-	"sim/simnet":   {nil, "it is a network, and does not depend on the traffic that it carries"},
-	"sim/sketchtest": {
+	"test/resizing": {nil, testsOnlyReason},
+	"sim/simnet":    {nil, "it is a network, and does not depend on the traffic that it carries"},
+	"test/framework/sketchtest": {
 		[]string{
-			"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
-			"internal/durable", "sim/rendertest", "sim/testprocess", "sync/reconcile/bootfiles", "topology",
+			"actual", "desired", "internal/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
+			"internal/durable", "test/framework/rendertest", "test/framework/testprocess", "sync/reconcile/bootfiles", "internal/topology",
 		},
 		"it runs kops for tests in the same way as the planner",
 	},
 	"sim/socks": {nil, "it forwards connections into the simulated network without inspecting them"},
 	"sim/standalone": {
-		[]string{"desired/rendering", "sim/awssim", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "topology"},
+		[]string{"desired/rendering", "sim/awssim", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "internal/topology"},
 		"it assembles a region, its instances and the proxy, and makes no plans",
 	},
-	"sim/statetest":   {[]string{"internal/kopsstore", "sync/state"}, "it only replaces S3 in tests"},
-	"sim/testprocess": {nil, "it runs any program that it is given"},
-	"sim/testsize":    {nil, "the tests of any package import it"},
+	"test/framework/statetest":   {[]string{"internal/kopsstore", "sync/state"}, "it only replaces S3 in tests"},
+	"test/framework/testprocess": {nil, "it runs any program that it is given"},
+	"test/framework/testsize":    {nil, "the tests of any package import it"},
 
 	// Packaging, examples and development tools.
 	"charts":   {nil, testsOnlyReason},
 	"examples": {nil, "it only embeds manifests"},
 	"hack/instancetypes": {
-		[]string{"actual/discovery", "desired/instancetype", "internal/awsapi", "internal/awscall"},
+		[]string{"actual/discovery", "internal/instancetype", "internal/awsapi", "internal/awscall"},
 		"it only queries AWS and writes the bundled table of instance types",
 	},
-	"hack/bundlediff":      {[]string{"sync/view/bundle"}, "it works offline"},
+	"hack/bundlediff":      {[]string{"sync/bundle"}, "it works offline"},
 	"hack/prices":          {[]string{"internal/prices"}, "it only reads the AWS price list and writes the bundled price table"},
 	"hack/release/systemd": {nil, testsOnlyReason},
 	"hack/testreport":      {nil, "it only parses the output of go test"},
@@ -580,10 +582,9 @@ var importRules = map[string]importRule{
 
 // mayImportParent lists the only packages that may import a package above them in the directory tree, each with its reason.
 var mayImportParent = map[string]string{
-	"actual/discovery":     "it reads the state that package actual defines, and actual does not import it",
-	"actual/health":        "it judges the observation that package actual defines, and actual does not import it",
-	"topology/groupstatus": "it describes the groups that package topology defines, and topology does not import it",
-	"diff/render":          "it formats the plans that package diff defines, and diff does not import it",
+	"actual/discovery": "it reads the state that package actual defines, and actual does not import it",
+	"actual/health":    "it judges the observation that package actual defines, and actual does not import it",
+	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
 }
 
 // libraryRules restrict which packages may import a third-party library.
@@ -596,14 +597,14 @@ var libraryRules = []struct {
 		"github.com/aws/",
 		[]string{
 			"actual/discovery", "actual/history", "apply/node", "apply/preflight", "apply/resource", "hack/instancetypes", "hack/prices",
-			"internal/awsapi", "internal/awscall", "internal/kopsstore", "internal/launchtemplate", "sim/awssim/...", "sim/chaos", "sim/demo",
-			"sim/kopstest", "sync/access",
+			"internal/awsapi", "internal/awscall", "internal/kopsstore", "internal/launchtemplate", "sim/awssim/...", "test/chaos", "sim/demo",
+			"test/framework/kopstest", "sync/access",
 		},
 		"AWS types stay at the edges; all other code uses topology values",
 	},
 	{
 		"github.com/go-git/",
-		[]string{"sim/demo", "sim/fleet", "sync/git/gitrepo"},
+		[]string{"sim/demo", "test/fleet", "sync/git/gitrepo"},
 		"only sync/git/gitrepo accesses Git; the demo and the fleet use it to simulate users who commit",
 	},
 	{
@@ -634,17 +635,17 @@ var libraryRules = []struct {
 	{
 		"k8s.io/",
 		[]string{
-			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "sim/fleet",
-			"sim/kopsnode", "sim/kubesim", "sim/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/review",
+			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "test/fleet",
+			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/review",
 		},
 		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi, sync/queue and sync/review use only the cache and the work queue",
 	},
 	{
 		"go.etcd.io/etcd/server",
-		[]string{"internal/etcdbackup", "sim/chaos", "sim/demo", "sim/etcdmanager", "sim/kubetest"},
+		[]string{"internal/etcdbackup", "test/chaos", "sim/demo", "sim/etcdmanager", "test/framework/kubetest"},
 		"the service is a client of etcd, and never runs a member; internal/etcdbackup uses only the storage layer",
 	},
 }
 
 // stdlibOnly lists the packages that must not import any third-party library.
-var stdlibOnly = []string{"apply/quorum", "condition", "topology", "topology/groupstatus"}
+var stdlibOnly = []string{"apply/quorum", "internal/condition", "internal/topology", "internal/groupstatus"}

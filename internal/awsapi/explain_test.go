@@ -7,8 +7,8 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 func TestReasonHasCodeOfMostSevereError(t *testing.T) {

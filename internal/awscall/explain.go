@@ -12,7 +12,7 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 

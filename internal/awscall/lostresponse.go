@@ -5,7 +5,7 @@ import (
 
 	"github.com/aws/smithy-go"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // IsOutcomeUnknown reports whether a failed call may still have taken effect: there was no response, or a server error.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // PermitTTL is how long an observation can justify a disruptive call. It allows for one round of etcd health checks and

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A behaviour is how one member responds in the two probe rounds. The expected report is computed from the flags alone: in which

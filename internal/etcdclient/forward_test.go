@@ -15,8 +15,8 @@ import (
 
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/sim/kubetest"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 // This test covers the whole path that kubectl would use: client-go, port forwarding, TLS and etcd. The instances have no other

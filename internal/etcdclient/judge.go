@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxLag is how many log entries a member may be behind, however recent they are. Beyond it, etcd itself rejects the writes that

@@ -26,7 +26,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // authority is the etcd-clients-ca of a test.

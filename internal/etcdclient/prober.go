@@ -27,7 +27,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 )
 

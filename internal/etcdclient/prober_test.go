@@ -22,9 +22,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/quorate/quorate/internal/etcdstatus"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/simnet"
-	"github.com/quorate/quorate/sim/testprocess"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // An embeddedCluster is a real etcd cluster that runs in this process.

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 )
 

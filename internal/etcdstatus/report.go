@@ -1,6 +1,6 @@
 package etcdstatus
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 // Report is the result of probing one etcd cluster. Members that etcd lists but the manifest does not come last, with unknown
 // health.

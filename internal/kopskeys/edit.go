@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Secrets are the names of the secrets that kops does not generate, and that operators must supply.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Notes stores Quorate's own small documents in the .quorate folder, beside the clusters' folders. kops never reads that

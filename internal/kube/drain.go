@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // KeptPods are the pods, as NAMESPACE/NAME, that a drain keeps until other pods of their workloads are ready.

@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // PortForwarder connects to ports on 127.0.0.1 of control-plane instances. It port-forwards through static pods, such as

@@ -20,7 +20,7 @@ import (
 
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/sim/kubetest"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 // A fixture is a namespace with nodes that only its own pods run on.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/sim/kubetest"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 func TestReadinessInterpretsReadyzResponse(t *testing.T) {

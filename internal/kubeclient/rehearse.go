@@ -14,7 +14,7 @@ import (
 	"k8s.io/kubectl/pkg/util/podutils"
 
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // DryRunDrain finds what would block draining the nodes one at a time, and changes nothing. It returns the blockers of each

@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/sim/kubetest"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 func TestKubernetesReportsSystemPodStatus(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // serviceARNs returns a function that lists the ARNs in a service for all clusters of a scope. names returns the resource part

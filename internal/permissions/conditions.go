@@ -1,6 +1,6 @@
 package permissions
 
-import "github.com/quorate/quorate/topology"
+import "github.com/quorate/quorate/internal/topology"
 
 // requireClusterTag returns a condition that the cluster tag names one of the clusters that the role is for (its scope), or just
 // exists if the scope names none. key is aws:ResourceTag for existing resources, and aws:RequestTag for new ones.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/sim/testprocess"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 type request struct {

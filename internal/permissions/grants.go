@@ -4,7 +4,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // grant is the template of one policy statement.

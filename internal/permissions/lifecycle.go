@@ -3,7 +3,7 @@ package permissions
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // taskActions lists kops tasks with the IAM actions that only those tasks need. Each action is in one row. A policy omits an

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // roleNames returns a pattern for the cluster's IAM roles, which usually also matches its instance profiles. It adds the names

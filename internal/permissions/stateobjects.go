@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // stateFolders returns the cluster's folder in the state store, and Quorate's folder for the cluster under .quorate. Both have

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // hoursPerMonth is 365 · 24 / 12, as in the AWS Pricing Calculator.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 var testPrices = Table{Regions: map[string]Region{"us-test-1": {

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An Impact is what the loss of one zone costs.

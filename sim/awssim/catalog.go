@@ -1,6 +1,6 @@
 package awssim
 
-import "github.com/quorate/quorate/desired/instancetype"
+import "github.com/quorate/quorate/internal/instancetype"
 
 // A Catalog describes the changes to images and instance types that were published after the simulator was built.
 type Catalog struct {

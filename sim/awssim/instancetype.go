@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/desired/instancetype"
+	"github.com/quorate/quorate/internal/instancetype"
 )
 
 // allInstanceTypes returns all instance types, by name.

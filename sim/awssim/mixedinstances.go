@@ -5,7 +5,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/quorate/quorate/desired/instancetype"
+	"github.com/quorate/quorate/internal/instancetype"
 )
 
 // mixedInstances is the policy of a group that launches several instance types, or spot instances.

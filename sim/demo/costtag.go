@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // addCostTag commits a tag for the whole cluster, and waits until the running instances have it. It returns the new manifest.

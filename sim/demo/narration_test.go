@@ -6,8 +6,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/topology"
 )
 
 func TestAChangeIsAnnouncedOnce(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestOutputFitsTerminalWidth(t *testing.T) {

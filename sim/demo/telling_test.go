@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 // outputLines receives each paragraph of the screen as one line.

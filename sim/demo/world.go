@@ -19,12 +19,12 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/socks"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/topology"
 )
 
 // speed is how many times faster the simulated region is than AWS. A NAT gateway or load balancer that takes AWS two minutes is

@@ -4,7 +4,7 @@
 // certificates, files and order of decisions, and runs real etcd. Its managers call each other's methods instead of using
 // gRPC, and discover each other immediately.
 //
-// It was compared with etcd-manager 3.0.20260707, on instances that boot with kops's own software (sim/realmachines can run
+// It was compared with etcd-manager 3.0.20260707, on instances that boot with kops's own software (test/wholecluster can run
 // either). The names, ports, certificates and files were the same. So was the behavior when a cluster was created, when its
 // instances were replaced one by one, and when a backup was restored. These are the differences:
 //

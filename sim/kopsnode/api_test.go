@@ -21,7 +21,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/quorate/quorate/sim/keyset"
-	"github.com/quorate/quorate/sim/kopsfiles"
+	"github.com/quorate/quorate/test/framework/kopsfiles"
 )
 
 // adminConfig returns the equivalent of kops export kubeconfig --admin, for the API server on one instance.

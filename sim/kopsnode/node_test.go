@@ -17,7 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/quorate/quorate/sim/kopsfiles"
+	"github.com/quorate/quorate/test/framework/kopsfiles"
 )
 
 var mainEtcd = kopsfiles.Etcds[0]

@@ -31,9 +31,9 @@ import (
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/keyset"
-	"github.com/quorate/quorate/sim/kopsfiles"
 	"github.com/quorate/quorate/sim/simnet"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/test/framework/kopsfiles"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 func TestMain(m *testing.M) {

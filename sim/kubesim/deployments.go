@@ -338,7 +338,7 @@ func (c *Cluster) getReplicaSet(r request) (runtime.Object, *apierrors.StatusErr
 	return new(replicaSetOf(c.renderDeployment(c.deployments[key]))), nil
 }
 
-// listStatefulSets lists none: tests of StatefulSets use the real controllers of sim/kubetest.
+// listStatefulSets lists none: tests of StatefulSets use the real controllers of test/framework/kubetest.
 func (*Cluster) listStatefulSets(request) (runtime.Object, *apierrors.StatusError) {
 	return &appsv1.StatefulSetList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "StatefulSetList"}}, nil
 }

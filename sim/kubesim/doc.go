@@ -11,5 +11,5 @@
 //
 // The package starts no goroutine and opens no socket, so it works within testing/synctest. The controllers run whenever the
 // cluster is read or written, and the same calls give the same result. For the real API server and controllers, see
-// sim/kubetest.
+// test/framework/kubetest.
 package kubesim

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/sim/kopsfiles"
+	"github.com/quorate/quorate/test/framework/kopsfiles"
 )
 
 func TestParseUserDataSupportsAllFormats(t *testing.T) {

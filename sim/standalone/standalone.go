@@ -19,11 +19,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/socks"
-	"github.com/quorate/quorate/topology"
 )
 
 // etcdHeartbeat is the longest interval that etcd allows with an election timeout of one second. Heartbeats are most of the

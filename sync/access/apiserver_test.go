@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/sim/kubetest"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 func TestKubernetesClientUsesStateStoreKeysOnlyIfAllowed(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 func TestBackupsAreStaleByTheIntervalOfTheirOwnEtcdCluster(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/view/bundle"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/bundle"
 )
 
 // CollectBundle reads what quorate doctor --bundle reports about a cluster. The result is not yet redacted. A bundle is needed

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/view/findings"
-	"github.com/quorate/quorate/topology"
 )
 
 // checkKops checks that the kops version that the cluster needs is available.

@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/quorate/quorate/sim/kubetest"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 // startFakeEtcdMember accepts one TLS connection and, like etcd, requires a client certificate that the authority signed. It

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestServingCertificateIsFetchedByPortForwardOrDirectly(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/view/findings"
-	"github.com/quorate/quorate/topology"
 )
 
 // Certificates returns those of the API servers that are in service, and the CAs in the state store. It reads no private key.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // The environment variables that say where kops may come from. They apply to the whole process; the --kops-* flags set them.

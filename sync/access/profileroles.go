@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // ReadProfileRoles returns the ARNs of the roles in the existing instance profiles that a cluster's manifests name. It calls AWS only

@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/quorate/quorate/sim/kubetest"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 func newProviderWithProxies(t *testing.T, cfg Config, flags ...string) *Provider {

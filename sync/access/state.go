@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
 )
 
 // ClusterStore opens the documents that Quorate stores for a cluster. It needs only the cluster's Name, Region and ConfigBase.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/reconcile/lease"

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 var errBroken = errors.New("broken")

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
 )
 
 // A Location is a state store that can hold the leader's lease. It is identified by a cluster that is or was in that store.

@@ -8,7 +8,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // stores has the bucket of each state store, by its URL.

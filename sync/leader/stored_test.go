@@ -3,7 +3,7 @@ package leader
 import (
 	"testing"
 
-	"github.com/quorate/quorate/sim/formattest"
+	"github.com/quorate/quorate/test/framework/formattest"
 )
 
 func TestStoredFormats(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
 )
 
 // A Term is a period in which this service is the active one. The caller must call [Term.End] when it has stopped working.

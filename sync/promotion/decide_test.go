@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 const (

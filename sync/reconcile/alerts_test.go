@@ -16,12 +16,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/metrics"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // A scraper records the metrics of services once a minute, like Prometheus.

@@ -11,12 +11,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/topology"
 )
 
 // commitFrozen commits a manifest together with rules that block every change.

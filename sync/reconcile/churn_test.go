@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// Only make soak runs these tests. In make test-all, those of sim/history check one rollout under churn.
+// Only make soak runs these tests. In make test-all, those of test/history check one rollout under churn.
 var rollouts = flag.Int("rollouts", 3, "how many rollouts each TestChurn runs")
 
 // churn simulates routine disturbances in a cluster. None of them is caused by the rollout.

@@ -14,8 +14,8 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/topology"
 )
 
 // A guardedAction is an action that needs a confirmation.

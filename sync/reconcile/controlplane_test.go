@@ -19,7 +19,7 @@ import (
 
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // targetStates returns the state of an instance at each load balancer that it is registered with.

@@ -10,8 +10,8 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/topology"
 )
 
 func (o operator) createVPC(cidr string, tags topology.Tags) string {

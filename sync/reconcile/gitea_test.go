@@ -21,13 +21,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
-	"github.com/quorate/quorate/sim/giteatest"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/test/framework/giteatest"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 const (

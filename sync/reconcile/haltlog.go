@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // A haltLog logs each halt once. It is safe for concurrent use. A process that starts during a halt without a rollback logs that

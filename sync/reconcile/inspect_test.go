@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 )

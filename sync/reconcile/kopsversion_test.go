@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 

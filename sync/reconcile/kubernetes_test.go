@@ -14,10 +14,10 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/kubetest"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/kubetest"
 )
 
 // TestKubernetesWorkersAreDrainedBeforeTermination replaces six simulated workers that are registered with a real Kubernetes control

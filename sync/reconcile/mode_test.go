@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // Whatever blocks a plan, a node that is being drained reaches a safe point, no other zone is started, and health is still

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/topology"
 )
 
 // recordOutcome stores what later reconciles need to know of one that has ended. None of its failures fails the reconcile.

@@ -17,8 +17,8 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/topology"
 )
 
 // An autoscaler changes the desired capacity while the workers are replaced. No plan changes the group's size, the rollout

@@ -11,10 +11,10 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 var (

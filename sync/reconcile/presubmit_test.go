@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// This file has the scenarios that make test runs: those that the mutants in sim/chaos/mutate/presubmit.go need. All others have
+// This file has the scenarios that make test runs: those that the mutants in test/chaos/mutate/presubmit.go need. All others have
 // the build tag integration.
 
 func TestNotReadyWorkerIsDrainedBeforeTermination(t *testing.T) {

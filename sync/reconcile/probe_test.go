@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestAProbeWithoutAWSJudgesOnlyInstancesThatAreCurrent(t *testing.T) {

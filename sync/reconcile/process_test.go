@@ -22,15 +22,15 @@ import (
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 func TestMain(m *testing.M) {

@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/netutil"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/topology"
 )
 
 // saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's

@@ -12,15 +12,15 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 // A refusalCase is an edit that the plan refuses on one kind of cluster, and what a user does next.

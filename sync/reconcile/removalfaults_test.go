@@ -11,9 +11,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/topology"
 )
 
 // A removalReason is one cause for the removal of workers.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // A textCache is a [records.RenderCache] with one rendering, which is also its revision.

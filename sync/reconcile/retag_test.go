@@ -19,11 +19,11 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
 )
 
 var costCenter = regexp.MustCompile(`"cost-center":"([^"]+)"`)

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
 )
 
 // A scenario is a running cluster that a test changes or breaks, while the service reconciles it once per simulated minute.

@@ -17,12 +17,12 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // A revision is the content of one commit.

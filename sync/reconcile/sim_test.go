@@ -18,9 +18,9 @@ import (
 
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/topology"
 )
 
 // sim is a simulated region with lightweight fake instances. They attach their volumes and listen on the API port like real ones,

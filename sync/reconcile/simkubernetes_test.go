@@ -11,9 +11,9 @@ import (
 
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/topology"
 )
 
 // startKubernetes creates a cluster that has no pods to evict, until a test adds some.

@@ -15,8 +15,8 @@ import (
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/topology"
 )
 
 // fullGroup has three workers, and room for neither more nor fewer.

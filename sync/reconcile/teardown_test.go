@@ -16,9 +16,9 @@ import (
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/topology"
 )
 
 var deletionManifest = annotateCluster(small, "deletion", clusterName)

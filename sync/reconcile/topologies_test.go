@@ -17,9 +17,9 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/topology"
 )
 
 // newBareSim creates a region whose instances run no software. That is enough to create and delete a cluster's resources.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/topology"
 )
 
 // withKubernetesVersion returns the HA example at a Kubernetes version.

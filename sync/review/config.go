@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"

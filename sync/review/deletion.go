@@ -6,8 +6,8 @@ import (
 
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/topology"
 )
 
 // maxListedResources limits the resources that one sentence names.

@@ -19,13 +19,12 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/preflight"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sim/sketchtest"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -33,7 +32,8 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // fakeEnv is an in-memory Git host, repository and empty AWS account.

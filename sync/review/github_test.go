@@ -18,14 +18,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // fakeGitHub serves a fakeEnv through GitHub's API. Like GitHub's rate limit, it counts every request that does not get a 304.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/topology"
 )
 
 // An approvalLab has one running cluster, in which a destructive change needs one approval. Pull request 7, with the head "b",

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )

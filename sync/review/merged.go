@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/rollouts"
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 

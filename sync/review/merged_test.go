@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // commentHost is a Git host that records the comments that the service writes.

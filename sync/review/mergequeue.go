@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )

@@ -9,10 +9,10 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 

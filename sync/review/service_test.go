@@ -16,14 +16,14 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 func TestNewClusterIsPlannedAndCommentedOnce(t *testing.T) {

@@ -3,8 +3,8 @@ package rules
 import (
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // A Request is the input of [Rules.Decide]: the facts about one change to one cluster.

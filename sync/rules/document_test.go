@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/quorate/quorate/sim/doctest"
+	"github.com/quorate/quorate/test/framework/doctest"
 )
 
 // recordSetKeys records, for each YAML key below v, whether it has a non-zero value anywhere.

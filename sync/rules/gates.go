@@ -3,7 +3,7 @@ package rules
 import (
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // A gate checks one rule that can block a change.

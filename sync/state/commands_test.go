@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 func TestNoRecordOfACommandIsLost(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 var errDown = errors.New("S3 is down")

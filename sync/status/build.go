@@ -7,7 +7,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // Build computes the status from the facts of a reconcile, or of an inspection by a CLI command. It is a pure function.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 func TestDamageIsNotifiedAsSoonAsItIsSeenTwice(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // withProgressDeadline makes a status Blocked once its work has exceeded the progress deadline. A status that already says why

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // maxFolded is how many entries [Status.Fold] leaves in a list.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // stateNormal is the Kind of a [healthIncident] while the cluster has no unexpected problem.

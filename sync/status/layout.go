@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/karpenter"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/zoneloss"
-	"github.com/quorate/quorate/topology"
 )
 
 // Layout describes the instances of a cluster as the latest reconcile observed them.

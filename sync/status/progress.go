@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/karpenter"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // GroupProgress counts the instances of an InstanceGroup, as the status of a Deployment counts its pods. During a surge, more can

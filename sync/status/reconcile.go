@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/etcd"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // Reconcile is what one reconcile did, for the scheduler, the metrics and the rollout records.

@@ -1,6 +1,6 @@
 package status
 
-import "github.com/quorate/quorate/condition"
+import "github.com/quorate/quorate/internal/condition"
 
 // These take the place of the cluster name in notifications about reviews, and in notifications and audit records about the whole
 // repository. A cluster's name always contains a dot.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // A Field is the Kubernetes version of a cluster, or the image of one of its instance groups.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 const unit = "quorate.service"

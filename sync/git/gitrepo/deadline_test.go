@@ -19,7 +19,7 @@ import (
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 	"golang.org/x/crypto/ssh/knownhosts"
 
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // A stallProxy forwards TCP connections. When its budget is spent, one connection goes silent but stays open.

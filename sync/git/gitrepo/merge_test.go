@@ -16,7 +16,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 type files = map[string]string

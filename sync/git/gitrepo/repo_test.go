@@ -17,7 +17,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/sim/testsize"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 var someFiles = map[string]string{"clusters/ha.yaml": clusterDoc}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 func newSpool(t *testing.T, dir string, next Poster) *Spool {

@@ -15,9 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // fixture is a repository on a Git host, with these users: ada is an admin, bob may write, cleo may read, and mallory has an

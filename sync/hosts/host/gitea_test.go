@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/sim/giteatest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/test/framework/giteatest"
 )
 
 func TestGiteaContract(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/sim/giteatest"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/test/framework/giteatest"
 )
 
 func TestDeliveriesFromARealGiteaProduceEvents(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Renderer runs kops. [rendering.Renderer] implements it.

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // missingKeysRenderer is a fake kops that finds none of the cluster's keys.

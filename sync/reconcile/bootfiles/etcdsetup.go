@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 var etcdVersion = regexp.MustCompile(`"etcdVersion": *"[^"]*"`)

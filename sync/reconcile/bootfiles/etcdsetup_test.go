@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestOnlyAnotherEtcdVersionRollsAnAdoptedControlPlane(t *testing.T) {

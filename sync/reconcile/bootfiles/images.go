@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // renderWithPins runs kops, but keeps each container image as the state store has it, with or without a digest. kops alone would

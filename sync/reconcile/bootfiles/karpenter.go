@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/karpenter"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // karpenterFiles returns the sorted paths of the files that Karpenter creates nodes from: its addon, and the nodeup

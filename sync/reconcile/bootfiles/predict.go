@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // observeFacts reads AWS and the state store to predict the input of kops's full run. That input is normally known only after a

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/test/framework/rendertest"
 )
 
 // Three groups set sysctlParameters. kops rejects the value in two of them, but does not say in which.

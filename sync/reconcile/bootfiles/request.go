@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A request is the input of one run of kops, with related data from the state store.

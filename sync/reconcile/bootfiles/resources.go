@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // withRendering returns the cluster with the topology that kops rendered: the AWS resources, the files that each group's

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // findSharedFilesTemplate returns the launch template that makes a group roll for its [topology.SharedBootFiles]. A group has

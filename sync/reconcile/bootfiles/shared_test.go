@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestSharedBootFilesRollTheirReaders(t *testing.T) {

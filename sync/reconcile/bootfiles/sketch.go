@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // PlaceholderAccount is the placeholder for an account ID that is not known yet. It is the ID that AWS uses in its examples.

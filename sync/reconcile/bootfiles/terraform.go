@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // deferBalancerName avoids rolling the API servers of a cluster that was created with kops update cluster --target terraform.

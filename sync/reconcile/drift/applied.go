@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Key returns a hash of a cluster's desired state, as 16 hexadecimal digits. It covers the manifests, and two inputs that change

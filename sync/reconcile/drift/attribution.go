@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An Event is an AWS API call, from CloudTrail, that may have caused drift: a change that no commit asked for.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // attributionFixture is a Tracker for the example cluster, with a fake CloudTrail.

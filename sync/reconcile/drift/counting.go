@@ -2,7 +2,7 @@ package drift
 
 import (
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A counting says which corrections of a finding count towards [maxCorrections].

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // listRecreations returns the changes that create the deleted groups again, each followed by its hooks and policies. They come from

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // groupSettings has the InstanceGroup field for each field in AWS that takes its value unchanged.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestListNews(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Parts is a set of resource parts. A part is a field, or several related fields that count as one. Each resource's list is

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // reportDependents adds to reported every correction that depends, directly or not, on one that is only reported.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // collectRequested adds the requested parts: those of commits, of operations such as a restore, of rollbacks and of held groups.

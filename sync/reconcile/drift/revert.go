@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Finished is what it takes to recognize a return to the last manifests that were fully applied.

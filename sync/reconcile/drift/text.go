@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/topology"
 )
 
 // Status returns the state and the description of the commit status that reports drift: changes to AWS that no commit asked for.

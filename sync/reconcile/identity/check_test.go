@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 const clusterName = "ha.example.com"

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
 )
 
 // SettingsDocument holds the settings of the last manifests that were allowed to proceed, in the cluster's folder of Quorate's

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestAPlanNamesTheDefaultImageOfANewGroup(t *testing.T) {

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // An Image is the image of one instance group.

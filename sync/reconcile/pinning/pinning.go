@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/backups"
-	"github.com/quorate/quorate/topology"
 )
 
 func TestBackupsBlockOnlyAnIrreversibleChangeThatHasNotBegun(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // findEditedManifests returns the state store paths of the manifests that were edited in Git. A manifest is not edited if kops would

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 // An edit changes the text of the example's manifests.

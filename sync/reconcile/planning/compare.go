@@ -6,15 +6,15 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/upgradepath"
-	"github.com/quorate/quorate/topology"
 )
 
 // computeDiff plans the cluster's deletion, its next upgrade step, or all changes that the manifests ask for.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // blockedUnlessDamaged is a Kubernetes in which a budget blocks the drain of each group, unless the instance i-1 is damaged.

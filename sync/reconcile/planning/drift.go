@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/records"
-	"github.com/quorate/quorate/topology"
 )
 
 // applyDriftPolicy sets the drift report, and removes from the plan the drift that the cluster's policy says to report rather

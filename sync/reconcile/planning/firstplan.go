@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // reviewFirstPlan explains the plan for a cluster that exists in AWS but that Quorate has never applied. It asks for a user's

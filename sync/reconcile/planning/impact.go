@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/zoneloss"
-	"github.com/quorate/quorate/topology"
 )
 
 // estimateCost compares the monthly cost before and after the plan. It returns zero if the table has no prices.

@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
 )
 
 // Kops renders a cluster's manifests into its desired topology. [bootfiles.TopologyBuilder] implements it.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 func TestAnUnsupportedKopsInTheStateStoreIsRefusedOnlyIfACommitCanFixIt(t *testing.T) {

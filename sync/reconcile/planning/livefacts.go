@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // LiveFacts give the plan of a pull request access to the running cluster. They must come from the merged manifests of that

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kubeclient.Cluster] implements it.

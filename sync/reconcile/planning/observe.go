@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Observe reads the AWS resources of a cluster. It is read-only.

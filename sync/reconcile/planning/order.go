@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // orderSteps sorts the plan's changes into steps.

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
 )
 
 // loadInventory returns the cluster's inventory: the list of resources that it owns, and that Quorate may therefore delete. A

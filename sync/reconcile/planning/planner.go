@@ -9,20 +9,20 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/preflight"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
 	"github.com/quorate/quorate/sync/reconcile/records"
-	"github.com/quorate/quorate/topology"
 )
 
 // A Planner holds the read-only clients with which a cluster is planned. Only access.Provider builds one.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/preflight"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // runPreflight finds changes that AWS is certain to reject, irreversible changes without a good backup, and problems that would

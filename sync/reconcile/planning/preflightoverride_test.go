@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/preflight"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestAPreflightRefusalNamesTheIDThatOverridesIt(t *testing.T) {

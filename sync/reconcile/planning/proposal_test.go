@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
 )
 
 func TestWhatAMergeReleases(t *testing.T) {

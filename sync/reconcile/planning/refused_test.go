@@ -6,8 +6,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/topology"
 )
 
 func TestRefusedPlanReportsAllProblemsOnOneLine(t *testing.T) {

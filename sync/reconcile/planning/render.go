@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/topology"
 )
 
 // Render converts the plan for display: the steps in order, then the forbidden changes. problems are warnings about the

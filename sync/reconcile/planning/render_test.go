@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 func TestTheHeadlineTellsAnUnfinishedCreationFromNewGroups(t *testing.T) {

@@ -6,13 +6,13 @@ import (
 
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
 	"github.com/quorate/quorate/sync/reconcile/restoring"
-	"github.com/quorate/quorate/topology"
 )
 
 // Restorer returns the restorer that works with the planner's clients.

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // defaultReadyDuration is the estimated time for an instance to become ready if none has been measured. It is about half of what

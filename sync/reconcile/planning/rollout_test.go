@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sim/sketchtest"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // SettingsToAccept returns the settings to store for the manifests before the plan is applied. Later plans read them as

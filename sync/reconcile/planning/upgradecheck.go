@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // UpgradeAPI is the part of the Kubernetes API that the planner reads before a minor version upgrade; [kubeclient.PortForwarder]

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // volumesToReplace returns the IDs of the etcd volumes that quorate.dev/replace-volume lists and that are still in use.

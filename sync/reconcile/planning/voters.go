@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A voter is a voting member of an etcd cluster, with the Auto Scaling group of its instance.

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/topology/groupstatus"
+	"github.com/quorate/quorate/internal/groupstatus"
 )
 
 // Rollout holds the record of a cluster's latest rollout, the statuses of its groups and its backstops. They share one document.

@@ -5,13 +5,13 @@ import (
 
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/formattest"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/formattest"
 )
 
 func TestStoredFormats(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdbackup"
 )
 

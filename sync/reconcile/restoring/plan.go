@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // PlanInput is what a restore is planned from.

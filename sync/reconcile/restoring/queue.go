@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // Queue verifies the backups of the confirmed restore in state, and adds the restore to the log. The process that holds the lease of

@@ -21,9 +21,9 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/records"
-	"github.com/quorate/quorate/topology"
 )
 
 // A Restorer reads backups, etcd and the restore log of a cluster. The log is all that it writes.

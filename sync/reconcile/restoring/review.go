@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // idInterval is how often a waiting service prints a new confirmation ID. Otherwise its status would change with every reconcile.

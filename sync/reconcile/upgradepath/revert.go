@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // launchSkew is how much later than an instance's launch time Auto Scaling may date the launch activity.

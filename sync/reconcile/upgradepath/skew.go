@@ -3,7 +3,7 @@ package upgradepath
 import (
 	"slices"
 
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxKubeletSkew is how many minor versions a kubelet may be older than the API servers. It must never be newer. See "Version

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // upgradePath computes the next Kubernetes upgrade step from one observation of a cluster. Its ints are minor versions.

@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/kopsnode"
-	"github.com/quorate/quorate/sim/sketchtest"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 // exampleAtVersion returns the HA example at a Kubernetes version, with the given annotations on its Cluster.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // placeholders are the unused addresses that kops writes into DNS records until dns-controller fills them in.

@@ -11,12 +11,12 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/backups"
-	"github.com/quorate/quorate/topology"
 )
 
 // A Fact is a value, or the reason why it is unknown.

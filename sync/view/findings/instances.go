@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // checkInstances checks that every worker and bastion group has its desired number of instances in service. checkControlPlane

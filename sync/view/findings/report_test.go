@@ -18,13 +18,13 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
 )
 
 var testTime = time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/kopsbin"
 )
 
 // Metrics holds the Prometheus metrics of one service. It is safe for concurrent use.

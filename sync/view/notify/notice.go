@@ -11,7 +11,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 const (

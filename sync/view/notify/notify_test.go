@@ -22,10 +22,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 const ha = "ha.example.com"

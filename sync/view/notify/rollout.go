@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/sync/git/changelog"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/sync/rollouts"
 )
 
 // The kinds of notification for the start and the end of a rollout, which applies one version of a cluster's manifests. A

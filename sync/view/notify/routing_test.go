@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // An inbox is a receiver that keeps its notices.

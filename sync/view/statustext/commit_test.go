@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/topology"
 )
 
 // reasonWithText returns a condition that has only a message.

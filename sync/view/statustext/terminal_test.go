@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/status"
 )
 

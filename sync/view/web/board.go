@@ -10,12 +10,12 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // A Board stores the status of each cluster and its running and recent reconciles, for the UI. It is safe for concurrent use.

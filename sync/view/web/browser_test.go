@@ -14,13 +14,13 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdstatus"
-	"github.com/quorate/quorate/sim/browsertest"
-	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/test/framework/browsertest"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // All tests share one browser and its profile directory. browser is nil until a test opens a page.

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // A Cluster is a cluster's status together with the other data that the UI and the API show for it. Most of its methods are

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/sim/browsertest"
-	"github.com/quorate/quorate/sim/giteatest"
+	"github.com/quorate/quorate/test/framework/browsertest"
+	"github.com/quorate/quorate/test/framework/giteatest"
 )
 
 // Three users sign in with a browser through a real identity provider, which runs on a different site.

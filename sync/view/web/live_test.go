@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/sync/rollouts"
 )
 
 // boardWithAllStates returns a board with a cluster in every state. The cluster ha is in a rollout.

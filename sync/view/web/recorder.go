@@ -5,7 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/audit"
 )
 
 // WrapRecorder returns a Recorder that shows each reconcile on the board and forwards every call to next. subject returns the first

@@ -3,8 +3,8 @@ package web
 import (
 	"reflect"
 
-	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sync/view/rollouts"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/rollouts"
 )
 
 // A Warning is a problem of the repository that does not block reconciles.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/audit"
 )
 
 // A Run is one reconcile as its page shows it.

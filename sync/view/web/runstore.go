@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/audit"
 )
 
 const (

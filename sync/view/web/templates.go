@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/audit"
 )
 
 //go:embed pages

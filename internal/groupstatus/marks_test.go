@@ -1,0 +1,76 @@
+package groupstatus
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/internal/topology"
+)
+
+var now = time.Date(2026, 11, 21, 4, 0, 0, 0, time.UTC)
+
+// These values are on the groups of running clusters, so every later version must read them.
+func TestTagsKeepTheirStoredFormat(t *testing.T) {
+	const at = "at=2026-11-21T04:00:00Z"
+	addons := strings.Repeat("ffff,", 13) + "ffff"
+
+	marks := Marks{
+		IsHalted: true,
+		Other:    topology.Tags{topology.TagLimits: at},
+		Halt: Halt{
+			At:           now,
+			Version:      "10000",
+			Digest:       "0123456789ab",
+			Instance:     "i-0123456789abcdef0",
+			Manifests:    ManifestDigests{Spec: "01234567", Boot: "89abcdef"},
+			Addons:       addons,
+			Count:        3,
+			Refused:      "9999",
+			Irreversible: true,
+		},
+		RolledFrom: WayBack{
+			At:           now.In(time.FixedZone("", 3600)),
+			Version:      "6",
+			Digest:       "d1",
+			Accepted:     "7",
+			Copy:         "8",
+			Launch:       "l1",
+			Manifests:    ManifestDigests{Spec: "s1", Boot: "b1"},
+			Restores:     "mixed,subnets",
+			Limit:        time.Hour,
+			Irreversible: true,
+			Held:         true,
+		},
+		Terminated: Termination{At: now, Instance: "i-1", Count: 3, Digest: "d1"},
+		Unhealthy:  Sighting{At: now, Instance: "i-2", Inconclusive: true},
+		Round:      Round{At: now},
+		TagKeys:    topology.MarkTags,
+	}
+	stored := topology.Tags{
+		"quorate.dev/halted": at + " for=0123456789ab addons=" + addons + " instance=i-0123456789abcdef0 version=10000" +
+			" count=3 refused=9999 spec=01234567 boot=89abcdef irreversible=true",
+		"quorate.dev/rolled-from": at + " for=d1 version=6 limit=1h0m0s accepted=7 copy=8 launch=l1 spec=s1 boot=b1" +
+			" restores=mixed,subnets irreversible=true held=true",
+		"quorate.dev/ended":     at + " for=d1 instance=i-1 count=3",
+		"quorate.dev/unhealthy": at + " instance=i-2 doubt=true",
+		"quorate.dev/limits":    at,
+	}
+
+	written := marks.Tags()
+	if d := cmp.Diff(stored, written); d != "" {
+		t.Errorf("written tags (-want +got):\n%s", d)
+	}
+	if length := len(written[topology.TagHalted]); length > 256 {
+		t.Errorf("the longest halt has %d characters, want at most 256", length)
+	}
+
+	stored[topology.TagHalted] += " good=6 keep=true field=of-a-later-version"
+	marks.Halt.LastGoodVersion = "6"
+	marks.Halt.KeepsNodes = true
+	if d := cmp.Diff(marks, ParseMarks(stored)); d != "" {
+		t.Errorf("parsed marks (-want +got):\n%s", d)
+	}
+}

@@ -1,0 +1,96 @@
+package groupstatus
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/internal/topology"
+)
+
+// publishedTags are the marks that forbid something, that a rollback needs, or that say what Quorate has borrowed.
+var publishedTags = []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated, topology.TagSurge}
+
+// selectPublished returns a copy of tags with only the [publishedTags] that have a value.
+func selectPublished(tags topology.Tags) topology.Tags {
+	selected := maps.Clone(tags)
+	maps.DeleteFunc(selected, func(key, value string) bool { return !slices.Contains(publishedTags, key) || value == "" })
+	return selected
+}
+
+// ByGroup has the status of each group that is not at rest.
+type ByGroup map[topology.Ref]Status
+
+// WithTag returns a copy in which a group has a mark, or lacks it if value is empty. Save that before a tag is deleted, or the tag is
+// published again.
+func (all ByGroup) WithTag(group topology.Ref, key, value string) ByGroup {
+	status := all[group]
+	status.Tags = selectPublished(status.Tags.With(topology.Tags{key: value}))
+
+	changed := ByGroup{}
+	maps.Copy(changed, all)
+	changed[group] = status
+	if status.IsZero() {
+		delete(changed, group)
+	}
+	return changed
+}
+
+// AtRest returns what is left to know of a cluster that has nothing to do: the groups that still have marks, as held ones do.
+func (all ByGroup) AtRest(marks map[topology.Ref]Marks) ByGroup {
+	left := ByGroup{}
+	for group, status := range all {
+		if len(status.Tags) > 0 && marks[group].IsSet() {
+			left[group] = Status{Tags: status.Tags}
+		}
+	}
+	return left
+}
+
+// RestoreHalt returns the marks that were found on a group, with the halt of the status if kops or an operator has deleted it. The
+// tag comes first, because a halt is written there even while the state store is down.
+func (s Status) RestoreHalt(found Marks) Marks {
+	if found.IsHalted {
+		return found
+	}
+	return found.WithHalt(ParseMarks(s.Tags).Halt)
+}
+
+// ListUnpublished returns the marks of the status that kops or an operator has deleted from a group with those that were found.
+func (s Status) ListUnpublished(found Marks) map[string]fmt.Stringer {
+	saved := ParseMarks(s.Tags)
+
+	missing := map[string]fmt.Stringer{}
+	if saved.IsHalted && !found.IsHalted {
+		missing[topology.TagHalted] = saved.Halt
+	}
+	if saved.RolledFrom.IsSet() && !found.RolledFrom.IsSet() {
+		missing[topology.TagRolledFrom] = saved.RolledFrom
+	}
+	if saved.Terminated.IsSet() && !found.Terminated.IsSet() {
+		missing[topology.TagTerminated] = saved.Terminated
+	}
+	if saved.Surge.IsSet() && !found.Surge.IsSet() {
+		missing[topology.TagSurge] = saved.Surge
+	}
+	return missing
+}
+
+// wasRolledWithKops reports whether a group has lost the tag of its attempt, and its nodes show that it no longer needs the saved marks.
+func wasRolledWithKops(saved Marks, seen Observation, want Revision) bool {
+	isWiped := saved.RolledFrom.IsSet() && !seen.Marks.RolledFrom.IsSet()
+	if !isWiped || want == (Revision{}) {
+		return false
+	}
+
+	// A node that the rollout has halted for may be Ready all the same, so only a later one proves the template.
+	proofs := 0
+	for _, member := range seen.Members {
+		if member.Template == want.Template && member.Readiness >= Ready && !member.Launched.Before(saved.Halt.At) {
+			proofs++
+		}
+	}
+
+	// One Ready node ends no halt. It says nothing about a workload or a load balancer, and an autoscaler may have launched it.
+	return proofs > 0 && proofs == len(seen.Members)
+}

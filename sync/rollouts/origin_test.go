@@ -1,0 +1,123 @@
+package rollouts
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/status"
+)
+
+func TestFindHaltedCommit(t *testing.T) {
+	began := time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
+	before := began.Add(-time.Hour)
+	after := began.Add(time.Minute)
+	halted := status.Operation{Halted: true, Halt: condition.Condition{Since: began}}
+
+	for _, tt := range []struct {
+		name      string
+		operation status.Operation
+		records   []Record // newest first
+		want      string
+	}{
+		{
+			name:      "the halt is in the newest record",
+			operation: halted,
+			records: []Record{
+				{Commit: "bad", State: Halted, Created: before},
+				{Commit: "good", State: Succeeded, Created: before.Add(-time.Hour)},
+			},
+			want: "bad",
+		},
+		{
+			name:      "a later commit arrived during the halt",
+			operation: halted,
+			records: []Record{
+				{Commit: "later", State: Halted, Created: after},
+				{Commit: "bad", State: Halted, Created: before},
+			},
+			want: "bad",
+		},
+		{
+			name:      "the rollout halted within its first second",
+			operation: halted,
+			records:   []Record{{Commit: "bad", State: Halted, Created: began.Add(500 * time.Millisecond)}},
+			want:      "bad",
+		},
+		{
+			name:      "the time of the halt is not known yet",
+			operation: status.Operation{Halted: true},
+			records:   []Record{{Commit: "bad", State: Halted, Created: before}},
+			want:      "bad",
+		},
+		{
+			name:      "the template is inherited",
+			operation: halted,
+			records:   []Record{{Commit: "later", State: Halted, Created: before, HaltedBy: Origin{Commit: "bad"}}},
+			want:      "bad",
+		},
+		{
+			name:      "a pause arrived before the failure showed",
+			operation: halted,
+			records: []Record{
+				{Commit: "pause", State: Continued, Created: before},
+				{Commit: "bad", State: Continued, Created: before, Started: before},
+			},
+			want: "bad",
+		},
+		{
+			name:      "maintenance has halted",
+			operation: halted,
+			records:   []Record{{Commit: "head", State: Halted, Created: before, Maintenance: true}},
+		},
+		{
+			name:      "the last rollout has succeeded",
+			operation: halted,
+			records:   []Record{{Commit: "good", State: Succeeded, Created: before}},
+		},
+		{
+			name:      "the record of the halt was dropped",
+			operation: halted,
+			records:   []Record{{Commit: "later", State: Halted, Created: after}},
+		},
+		{
+			name:    "not halted",
+			records: []Record{{Commit: "bad", State: Halted, Created: before}},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			tracker := &Tracker{clusters: map[string][]Record{cluster: tt.records}}
+			if got := tracker.FindHaltedCommit(status.Status{Name: cluster, Operation: tt.operation}); got != tt.want {
+				t.Errorf("FindHaltedCommit() = %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestAGroupWhoseLastNodeIsBootingKeepsItsOrigin(t *testing.T) {
+	want := map[string]Origin{group.Name: {Commit: "bad"}}
+	running := Record{Commit: "release", State: InProgress, Inherited: want}
+
+	// The plan no longer has a stage for the group, because no old node is left.
+	var next Record
+	next.inheritFrom(running, render.Plan{}, nil)
+
+	if !maps.Equal(next.Inherited, want) {
+		t.Errorf("Inherited = %v, want %v", next.Inherited, want)
+	}
+}
+
+func TestARolloutThatNeverStartedPassesOnWhatItInherited(t *testing.T) {
+	want := map[string]Origin{group.Name: {Commit: "bad"}}
+	waited := Record{Commit: "waited", State: Waiting, Inherited: want}
+	stages := []render.Stage{{Group: group.Ref()}, {Group: topology.AutoScalingGroup{Name: "other"}.Ref()}}
+
+	var next Record
+	next.inheritFrom(waited, render.Plan{}, stages)
+	if !maps.Equal(next.Inherited, want) {
+		t.Errorf("Inherited = %v, want %v", next.Inherited, want)
+	}
+}

@@ -1,0 +1,11 @@
+package rollouts
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/test/framework/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "rollouts.json", map[string][]Record{})
+}

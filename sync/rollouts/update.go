@@ -1,0 +1,173 @@
+package rollouts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// These limit the size of a record, which is uploaded whenever it changes. maxText is in characters.
+const (
+	maxDiffLines = 40
+	maxText      = 300
+)
+
+func shortenText(text string) string { return printable.Shorten(text, maxText) }
+
+// addPlan updates the override and the instance counts from a reconcile's plan.
+func (r *Record) addPlan(s status.Status) {
+	if !r.Maintenance {
+		r.Override = shortenText(cmp.Or(s.Reconcile.Change.Override, r.Override))
+	}
+	r.countInstances(s)
+}
+
+// countInstances updates Instances, Replaced, Remaining and Held. It does nothing if the reconcile did not observe AWS.
+//
+// It counts the instances that are still outdated, and not those that were terminated, because a rollback terminates some too.
+func (r *Record) countInstances(s status.Status) {
+	running := s.Reconcile.Change.Running
+	if running == nil {
+		return
+	}
+
+	// A plan that is refused or reduced to a revert does not list all outdated instances.
+	outdated := slices.Clone(r.Remaining)
+	for _, stage := range s.Stages {
+		for _, instance := range stage.Instances {
+			outdated = append(outdated, instance.ID)
+		}
+	}
+	slices.Sort(outdated)
+	r.Remaining = slices.DeleteFunc(slices.Compact(outdated), func(id string) bool { return !running[id] })
+
+	switch {
+	case r.Started.IsZero():
+		r.Instances = len(r.Remaining)
+	case !s.Operation.Halted: // a failed instance and its successor can run beside the old ones
+		r.Instances = max(r.Instances, len(r.Remaining))
+	}
+	r.Replaced = max(0, r.Instances-len(r.Remaining))
+	r.Held = s.Reconcile.Change.Held
+}
+
+// addReport updates the lowest quorum and the rolled-back groups from a reconcile, once the rollout has started.
+func (r *Record) addReport(s status.Status) {
+	if r.Started.IsZero() {
+		return
+	}
+
+	// A new cluster starts without healthy members, which says nothing about its rollout.
+	if r.Instances > 0 || s.Operation.Kind == status.Restore {
+		for _, quorum := range s.Reconcile.Change.Quorums {
+			r.trackLowestQuorum(Quorum{Healthy: quorum.Healthy, Members: quorum.Voters})
+		}
+	}
+
+	for _, group := range s.Reconcile.Change.RolledBack {
+		if !slices.Contains(r.Rollbacks, group) {
+			r.Rollbacks = append(slices.Clip(r.Rollbacks), group)
+		}
+	}
+}
+
+// trackLowestQuorum saves q if it tolerates fewer member failures than LowestQuorum.
+func (r *Record) trackLowestQuorum(q Quorum) {
+	if q.Members <= 0 {
+		return
+	}
+
+	margin := func(q Quorum) int { return q.Healthy - q.Members/2 }
+	if r.LowestQuorum.Members == 0 || margin(q) < margin(r.LowestQuorum) {
+		r.LowestQuorum = q
+	}
+}
+
+// applyStatus updates an open record from the status after a reconcile. It ends the record if the rollout has succeeded, or
+// has halted (stopped because it made something unhealthy) and has nothing left to roll back.
+func (r *Record) applyStatus(s status.Status, now time.Time) {
+	before := *r
+	r.addPlan(s)
+	r.addReport(s)
+	r.State = r.nextState(s)
+	r.attributeHalt(s.Operation.Halt, s.Stages)
+	if !s.Operation.Halted && !s.NoUsablePlan {
+		r.BeganInHalt = false
+	}
+
+	// Messages include elapsed times. Keeping the first wording avoids an upload and a comment edit in every reconcile.
+	why := s.SyncReason()
+	isNewCondition := !why.Is(r.Reason.MessageID) || why.About != r.Reason.About
+	hasAdvanced := r.State != before.State || r.Replaced != before.Replaced
+	if isNewCondition || hasAdvanced {
+		r.Reason = r.describeReason(why)
+	}
+
+	switch {
+	case r.State == Succeeded:
+		r.Reason = Reason{}
+		r.Instances = r.Replaced
+		r.Remaining = nil
+		r.Ended = now
+	case r.State == Halted && s.Reconcile.Outcome != status.OutcomeError && s.Reconcile.Stuck:
+		r.Reason = r.describeReason(why)
+		r.Ended = now
+	}
+}
+
+// describeReason converts a condition to a reason. If an earlier commit has caused the halt, the message names it.
+func (r *Record) describeReason(why condition.Condition) Reason {
+	if r.HaltedBy.Commit != "" {
+		why = why.Prefix(fmt.Sprintf("the change of commit %.10s: ", r.HaltedBy.Commit))
+	}
+
+	return Reason{
+		Code:      why.Code,
+		MessageID: why.MessageID,
+		About:     why.About,
+		Who:       why.Who,
+		Message:   shortenText(why.Cause()),
+		Remedy:    shortenText(why.Remedy()),
+	}
+}
+
+// nextState returns the rollout's state after a reconcile. A reconcile that failed before it had a plan does not end a halt.
+func (r *Record) nextState(s status.Status) State {
+	isHalted := s.Operation.Halted
+	if s.Reconcile.Outcome == status.OutcomeError {
+		isHalted = r.State == Halted
+	}
+
+	switch {
+	case s.Applied:
+		return Succeeded
+	case isHalted:
+		return Halted
+	case s.Sync == status.Blocked, s.Sync == status.Failed:
+		return Blocked
+	case s.Sync == status.Paused:
+		return Paused
+	case r.Started.IsZero():
+		return Waiting
+	}
+	return InProgress
+}
+
+// endUnfinished ends a record whose manifests a commit has changed or removed. format has one verb, for that commit.
+func (r *Record) endUnfinished(result State, format, commit string) {
+	r.setUnfinished(result, format, commit)
+	r.Ended = currentTime()
+}
+
+// setUnfinished sets the result and its reason. A halted rollout keeps Halted as its result.
+func (r *Record) setUnfinished(result State, format, commit string) {
+	if r.State != Halted {
+		r.State = result
+		r.Reason = Reason{Message: fmt.Sprintf(format, commit)}
+	}
+}

@@ -1,0 +1,332 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/sim/kubesim"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/test/framework/testprocess"
+)
+
+// The times of a production cluster. They are assumptions, and the same for Quorate and for kops.
+const (
+	workerBootTime  = 2 * time.Minute
+	podStartupTime  = 30 * time.Second
+	podShutdownTime = 10 * time.Second
+
+	awsReadTime  = 100 * time.Millisecond
+	awsWriteTime = 300 * time.Millisecond
+	apiLatency   = 5 * time.Millisecond
+	// usualBandwidth is how fast the API server sends, in kB a second.
+	usualBandwidth = 50_000
+)
+
+// objectSizes has the usual size of each kind in kB, before compression. Other kinds have one. The simulator's objects are smaller.
+var objectSizes = map[string]int{"Pod": 7, "Node": 10, "Deployment": 6, "DaemonSet": 6, "ReplicaSet": 6}
+
+// A shape describes a [bigCluster].
+type shape struct {
+	// workers are shared equally by the groups, which are some of nodes, web and db. The default is nodes alone.
+	workers int
+	groups  []string
+	surge   int
+	// balancer is "ingress" for an attached target group, "service" for the load balancer of a Service, or empty.
+	balancer string
+}
+
+// A bigCluster has 30 pods on each worker, and a service that runs at its default intervals. The rules of histories are too slow for
+// it, so it only counts what its applications lose.
+type bigCluster struct {
+	*cluster
+	shape        shape
+	applications []*appsv1.Deployment
+	// old has the workers that it began with.
+	old []*instance
+	// onTick is called with the world's lock. It may be nil.
+	onTick func()
+
+	// bandwidth is in kB a second, and sent in kB.
+	bandwidth, sent atomic.Int64
+	// nodeLists counts the lists of all nodes.
+	nodeLists atomic.Int64
+	// estimate is how long the first plan expected the rollout to take.
+	estimate time.Duration
+
+	// mostDrains is the largest number of nodes that were cordoned at once.
+	mostDrains int
+	// drained has the names of the nodes that have been cordoned.
+	drained map[string]bool
+	// fewestReady has the lowest number of ready pods that each application has had, by its name.
+	fewestReady map[string]int
+}
+
+// withBigCluster runs a test in simulated time. The service is not started.
+func withBigCluster(t *testing.T, size shape, test func(*testing.T, *bigCluster)) {
+	t.Helper()
+	if !testprocess.Integration {
+		t.Skip("make test-all rolls the big clusters")
+	}
+	if size.groups == nil {
+		size.groups = []string{"nodes"}
+	}
+
+	s := newSpec()
+	delete(s.Groups, "nodes")
+	for _, name := range size.groups {
+		s.Groups[name] = newGroupSpec(1, 2000)
+	}
+	kops, region := builtRegions.getSpec(t, []string{prodName}, s)
+	s.Surge = size.surge
+
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(playTime))
+		w := newWorld(t, kops, []string{prodName})
+		defer w.service.stop()
+
+		b := &bigCluster{
+			cluster:     w.clusters[0],
+			shape:       size,
+			drained:     map[string]bool{},
+			fewestReady: map[string]int{},
+		}
+		b.pushFirst(s)
+		b.must(b.region.Restore(region))
+		b.launchWorkers()
+		b.deployApplications()
+		test(t, b)
+	})
+}
+
+func (b *bigCluster) launchWorkers() {
+	b.bootTime = workerBootTime
+	b.bandwidth.Store(usualBandwidth)
+	b.kube.Cluster = kubesim.New(kubesim.Config{
+		PodStartup:  func() time.Duration { return podStartupTime },
+		PodShutdown: podShutdownTime,
+		OnResponse:  b.send,
+		SyncPeriod:  2 * time.Second,
+		MaxPods:     40,
+		DaemonSets:  []string{"kube-system/cni", "kube-system/dns-cache", "monitoring/logs", "monitoring/exporter"},
+	})
+
+	const standardVCPUs = "L-1216C47A"
+	b.region.SetQuotas(map[string]float64{standardVCPUs: 1e6})
+	b.observe(byWorld)
+	if *alwaysBalancers || b.shape.balancer == "ingress" {
+		b.addIngressBalancer()
+	}
+	if *alwaysBalancers || b.shape.balancer == "service" {
+		b.addServiceBalancer()
+	}
+
+	for _, name := range b.shape.groups {
+		b.mustCall(b.aws.AutoScaling.SetDesiredCapacity(b.t.Context(), &autoscaling.SetDesiredCapacityInput{
+			AutoScalingGroupName: &b.group(name).Name,
+			DesiredCapacity:      new(int32(b.shape.workers / len(b.shape.groups))),
+		}))
+	}
+	b.stepFor(6 * time.Minute)
+
+	for _, i := range b.instances {
+		if !i.isControlPlane() && i.isReady() {
+			b.old = append(b.old, i)
+		}
+	}
+	if len(b.old) != b.shape.workers {
+		b.t.Fatalf("%d of %d workers have joined", len(b.old), b.shape.workers)
+	}
+}
+
+// deployApplications adds 25 pods for each worker. Every fourth application has a budget of a quarter of its pods.
+func (b *bigCluster) deployApplications() {
+	workers := b.shape.workers
+	classes := []struct{ podsPerWorker, replicas int }{
+		{podsPerWorker: 2, replicas: workers},
+		{podsPerWorker: 15, replicas: 30},
+		{podsPerWorker: 8, replicas: 4},
+	}
+
+	for _, class := range classes {
+		for range class.podsPerWorker * workers / class.replicas {
+			n := len(b.applications)
+			application := kubesim.NewDeployment(fmt.Sprint("team-", n%40), fmt.Sprint("app-", n), class.replicas)
+			b.applications = append(b.applications, application)
+			b.fewestReady[application.Name] = class.replicas
+
+			b.kube.ApplyDeployment(application)
+			if n%4 == 0 {
+				b.kube.ApplyBudget(kubesim.NewBudget(application.Namespace, application.Name, max(1, class.replicas/4)))
+			}
+		}
+	}
+	b.stepFor(time.Minute)
+}
+
+// send counts a response of the API server, and takes as long as that would.
+func (b *bigCluster) send(response runtime.Object) {
+	kind, isList := strings.CutSuffix(response.GetObjectKind().GroupVersionKind().Kind, "List")
+	size := cmp.Or(objectSizes[kind], 1)
+	if isList {
+		size *= meta.LenList(response)
+	}
+	if nodes, ok := response.(*corev1.NodeList); ok && nodes.Continue == "" {
+		b.nodeLists.Add(1)
+	}
+
+	b.sent.Add(int64(size))
+	time.Sleep(apiLatency + time.Duration(size)*time.Second/time.Duration(b.bandwidth.Load()))
+}
+
+// callAWS serves a request with AWS's latency.
+func (b *bigCluster) callAWS(request *http.Request) (*http.Response, error) {
+	c, err := parseCall(request)
+	if err != nil {
+		return nil, err
+	}
+
+	if c.isWrite() {
+		time.Sleep(awsWriteTime)
+	} else if c.action != "" {
+		time.Sleep(awsReadTime)
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return serve(b.region, request).Result(), nil
+}
+
+// api returns the cluster's API. It is always up, so that a request does not need the world's lock.
+func (b *bigCluster) api() http.Handler {
+	for _, i := range b.instances {
+		if i.isControlPlane() {
+			b.kube.startNode(i, nil)
+		}
+	}
+	return b.kube.Handler()
+}
+
+// startQuorate starts the service, and lets it find the cluster at rest.
+func (b *bigCluster) startQuorate() {
+	client := kubeclient.New(kubesim.NewClientset(b.api()), nil)
+
+	p := &process{world: b.world}
+	cfg := b.service.configure(p)
+	cfg.Schedule = schedule.Config{Rand: cfg.Schedule.Rand}
+	cfg.HealthInterval = 0
+	cfg.Access.RateLimit = 0.5
+	cfg.Access.Environment.HTTP = &http.Client{Transport: transport(b.callAWS)}
+	cfg.Access.Environment.Kubernetes = func(string) *kubeclient.Cluster { return &client }
+	cfg.Listeners.OnResult = func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
+		p.recordResult(reason, c, result)
+		b.act(func() { b.estimate = cmp.Or(b.estimate, time.Duration(result.Planned.Rollout.Seconds)*time.Second) })
+	}
+
+	// The service's timers must not fire together with the world's.
+	p.run(cfg)
+	b.service.replicas = []*process{p}
+	time.Sleep(137 * time.Microsecond)
+
+	b.runUntil(5*time.Minute, func() bool { return b.status.Sync == status.Synced })
+	b.act(b.resetCounts)
+}
+
+func (b *bigCluster) resetCounts() {
+	b.began = time.Now()
+	b.trace = nil
+	b.sent.Store(0)
+	b.nodeLists.Store(0)
+	clear(b.checker.reached)
+}
+
+// commitType gives all workers another instance type.
+func (b *bigCluster) commitType(instanceType string) {
+	b.act(func() {
+		b.operator.commit(func(s *spec) { s.edit("workers", func(g *groupSpec) { g.Node.Type = instanceType }) })
+		b.repository.push()
+	})
+}
+
+// countReplaced counts the old workers that are gone.
+func (b *bigCluster) countReplaced() (count int) {
+	for _, i := range b.old {
+		if !i.stays() {
+			count++
+		}
+	}
+	return count
+}
+
+func (b *bigCluster) isRolled() bool {
+	return b.countReplaced() == len(b.old) && b.status.Sync == status.Synced
+}
+
+// runUntil moves the world until isDone, which is called with its lock. It fails the test after the limit.
+func (b *bigCluster) runUntil(limit time.Duration, isDone func() bool) {
+	b.t.Helper()
+	deadline := time.Now().Add(limit)
+
+	for done := false; !done; {
+		if time.Now().After(deadline) {
+			b.must(fmt.Errorf("not done after %s, with %d workers replaced: %s", limit, b.countReplaced(), b.status.SyncReason()))
+		}
+
+		b.step()
+		b.act(func() {
+			if b.onTick != nil {
+				b.onTick()
+			}
+			if len(b.balancers) > 0 {
+				b.kube.observeCordons() // the controller of Services goes by them
+			}
+			if b.service.leader != nil {
+				b.service.readStatus()
+			}
+			b.sample()
+			done = isDone()
+		})
+	}
+}
+
+// sample updates the extremes. A successor starts for longer than a tick, so no loss is missed.
+func (b *bigCluster) sample() {
+	drains := 0
+	for _, node := range b.kube.Nodes() {
+		if node.Spec.Unschedulable && b.instance(node.Name).stays() {
+			drains++
+			b.drained[node.Name] = true
+		}
+	}
+	b.mostDrains = max(b.mostDrains, drains)
+
+	for _, application := range b.applications {
+		ready := b.kube.CountReady(application.Namespace, application.Name)
+		b.fewestReady[application.Name] = min(b.fewestReady[application.Name], ready)
+	}
+}
+
+// countOutages counts the applications that have been without a ready pod.
+func (b *bigCluster) countOutages() (count int) {
+	for _, ready := range b.fewestReady {
+		if ready == 0 {
+			count++
+		}
+	}
+	return count
+}
