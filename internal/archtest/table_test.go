@@ -633,6 +633,16 @@ var libraryRules = []struct {
 		"only the web UI authenticates users",
 	},
 	{
+		"github.com/things-go/go-socks5",
+		[]string{"sim/socks"},
+		"the service is a client of a proxy, and never runs one",
+	},
+	{
+		"github.com/chromedp/",
+		nil,
+		"make test must not compile it; use test/framework/browsertest, whose files have a build tag",
+	},
+	{
 		"k8s.io/",
 		[]string{
 			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "test/fleet",

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/net/proxy"
 )
@@ -78,6 +81,28 @@ func TestUnreachableTargetIsRefused(t *testing.T) {
 	if c, err := d.Dial("tcp", "172.20.32.5:4001"); err == nil {
 		_ = c.Close()
 		t.Error("Dial succeeded for an unreachable target, want an error")
+	}
+}
+
+func TestClosedPortIsReportedAsUnreachableHost(t *testing.T) {
+	d := startProxy(t, func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED })
+	if _, err := d.Dial("tcp", "172.20.32.5:4001"); err == nil || !strings.Contains(err.Error(), "host unreachable") {
+		t.Errorf("Dial returned %v, want host unreachable", err)
+	}
+}
+
+func TestTargetInMemoryIsClosedWithItsClient(t *testing.T) {
+	near, far := net.Pipe()
+	d := startProxy(t, func(context.Context, string, string) (net.Conn, error) { return near, nil })
+	c, err := d.Dial("tcp", "172.20.32.5:4001")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_ = c.Close()
+	_ = far.SetReadDeadline(time.Now().Add(time.Minute))
+	if _, err := io.ReadAll(far); err != nil {
+		t.Errorf("the target read until %v, want it to be closed", err)
 	}
 }
 

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"flag"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -91,7 +92,7 @@ func (scriptQueue) Verbose() bool { return testing.Verbose() }
 
 // scriptParams returns the parameters for testscript, with the custom commands. The files script*_test.go document the commands.
 func scriptParams(setup func(*testscript.Env) error) testscript.Params {
-	return testscript.Params{
+	params := testscript.Params{
 		UpdateScripts:       *update,
 		RequireUniqueNames:  true,
 		RequireExplicitExec: true,
@@ -122,16 +123,12 @@ func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 			"reconciles":             reconcilesCommand,
 			"expire":                 expireCommand,
 			"alerts":                 alertsCommand,
-			"browse":                 browseCommand,
-			"see-at-top":             seeAtTopCommand,
 			"management-cluster":     managementClusterCommand,
-			"see":                    seeCommand,
-			"type":                   typeCommand,
-			"press":                  pressCommand,
-			"shoot":                  shootCommand,
 			"metrics-are-documented": metricsCommand,
 		},
 	}
+	maps.Copy(params.Cmds, browserCommands)
+	return params
 }
 
 // setUpScriptEnv gives a script the example manifests, and an environment that is isolated from the current user's AWS profile,

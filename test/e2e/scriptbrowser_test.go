@@ -1,15 +1,24 @@
+//go:build integration || pictures
+
 package e2e
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/test/framework/browsertest"
 )
+
+var browserCommands = map[string]func(*testscript.TestScript, bool, []string){
+	"browse":     browseCommand,
+	"see":        seeCommand,
+	"see-at-top": seeAtTopCommand,
+	"type":       typeCommand,
+	"press":      pressCommand,
+	"shoot":      shootCommand,
+}
 
 // browserSession is the page that a script has open. The type is also its key in the script's values.
 type browserSession struct {
@@ -31,7 +40,7 @@ func browseCommand(ts *testscript.TestScript, neg bool, args []string) {
 	v := ts.Value(browserSession{}).(*browserSession)
 	if v.browser == nil {
 		var err error
-		v.browser, err = browsertest.Start(ts.MkAbs(".browser"))
+		v.browser, err = browsertest.Start()
 		ts.Check(err)
 		ts.Defer(v.browser.Close)
 		v.page = v.browser.Open(scriptTB{ts})
@@ -48,8 +57,7 @@ func seeCommand(ts *testscript.TestScript, neg bool, args []string) {
 	requireUsage(ts, !neg && len(args) == 1, "see REGEXP")
 	page := ts.Value(browserSession{}).(*browserSession).page
 	page.WaitUntil(fmt.Sprintf("window.opened && new RegExp(%q).test(document.querySelector('main').innerText)", args[0]))
-	unexpected := slices.DeleteFunc(slices.Clone(page.Errors), func(text string) bool { return strings.Contains(text, `"source":"network"`) })
-	if len(unexpected) > 0 {
+	if unexpected := page.Errors(`"source":"network"`); len(unexpected) > 0 {
 		ts.Fatalf("the console shows errors: %s", unexpected)
 	}
 }

@@ -35,7 +35,7 @@ func TestThePageOfALargeClusterStaysShort(t *testing.T) {
 	}))
 	t.Cleanup(site.Close)
 
-	browser, err := browsertest.Start(t.TempDir())
+	browser, err := browsertest.Start()
 	if err != nil {
 		t.Fatal(err)
 	}

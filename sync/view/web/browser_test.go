@@ -23,23 +23,14 @@ import (
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
-// All tests share one browser and its profile directory. browser is nil until a test opens a page.
-var (
-	browser *browsertest.Browser
-	profile string
-)
+// All tests share one browser. It is nil until a test opens a page.
+var browser *browsertest.Browser
 
 func TestMain(m *testing.M) {
-	var err error
-	profile, err = os.MkdirTemp("", "quorate-browser-")
-	if err != nil {
-		panic(err)
-	}
 	code := m.Run()
 	if browser != nil {
 		browser.Close()
 	}
-	os.RemoveAll(profile)
 	os.Exit(code)
 }
 
@@ -48,7 +39,7 @@ func openPage(t *testing.T) *browsertest.Page {
 	t.Helper()
 	if browser == nil {
 		var err error
-		browser, err = browsertest.Start(profile)
+		browser, err = browsertest.Start()
 		must(t, err)
 	}
 	return browser.Open(t)
@@ -100,8 +91,8 @@ func TestBrowserShowsTheRunsOfACommit(t *testing.T) {
 	if got := b.Eval("[...document.querySelectorAll('.axes .state')].map(e => e.title + ' ' + e.textContent).join()"); got != "Health Healthy,Sync Blocked" {
 		t.Errorf("the overview shows %v, want Healthy and Blocked", got)
 	}
-	if len(b.Errors) > 0 {
-		t.Errorf("the console shows errors: %s", b.Errors)
+	if errs := b.Errors(); len(errs) > 0 {
+		t.Errorf("the console shows errors: %s", errs)
 	}
 }
 
@@ -163,8 +154,8 @@ func TestRolloutPageUpdatesLive(t *testing.T) {
 	if b.Eval("window.same && document.activeElement.textContent") != "Check now" {
 		t.Error("the page was reloaded, or the button lost the focus")
 	}
-	if len(b.Errors) > 0 {
-		t.Errorf("the console shows errors: %s", b.Errors)
+	if errs := b.Errors(); len(errs) > 0 {
+		t.Errorf("the console shows errors: %s", errs)
 	}
 
 	// Right after a restart, the service knows no clusters.
@@ -196,8 +187,8 @@ func TestBrowserShowsEnvironmentsAndWhenAChangeStarts(t *testing.T) {
 
 	b.Click(`.board a[href$="` + waitingCluster + `"]`)
 	b.WaitUntil("document.querySelector('#now') !== null && " + showsOutlook)
-	if len(b.Errors) > 0 {
-		t.Errorf("the console shows errors: %s", b.Errors)
+	if errs := b.Errors(); len(errs) > 0 {
+		t.Errorf("the console shows errors: %s", errs)
 	}
 }
 
@@ -238,8 +229,7 @@ func TestThePagesAreAccessible(t *testing.T) {
 	if light := b.Eval("getComputedStyle(document.body).backgroundColor"); light == "rgb(246, 247, 248)" {
 		t.Error("dark mode has the background color of light mode")
 	}
-	b.Errors = slices.DeleteFunc(b.Errors, func(text string) bool { return strings.Contains(text, "status of 403") }) // the refused sign-in
-	if len(b.Errors) > 0 {
-		t.Errorf("the console shows errors: %s", b.Errors)
+	if errs := b.Errors("status of 403"); len(errs) > 0 { // the sign-in is refused
+		t.Errorf("the console shows errors: %s", errs)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 
@@ -44,9 +43,8 @@ func TestGiteaSignsUsersIn(t *testing.T) {
 		b.Click("form:has(#password) button")
 		b.Click("#authorize-app") // the OAuth consent page
 		b.WaitUntil(fmt.Sprintf("location.origin === %q && document.readyState === 'complete' && document.title.includes(%q)", siteURL, wantTitle))
-		b.Errors = slices.DeleteFunc(b.Errors, func(text string) bool { return strings.Contains(text, gitea.URL) }) // Gitea's scripts are missing in tests
-		if len(b.Errors) > 0 && wantTitle == ha {
-			t.Errorf("%s: the console shows errors: %s", name, b.Errors)
+		if errs := b.Errors(gitea.URL); len(errs) > 0 && wantTitle == ha { // Gitea's scripts are missing in tests
+			t.Errorf("%s: the console shows errors: %s", name, errs)
 		}
 		return b
 	}
@@ -69,8 +67,8 @@ func TestGiteaSignsUsersIn(t *testing.T) {
 		ada.WaitUntil("!window.before && document.readyState === 'complete' && document.getElementById('news').textContent === 'Live'")
 	}
 	expectReload(func() { ada.Click("#now button") })
-	if by := <-checkedBy; by != "ada@example.com" || len(ada.Errors) > 0 {
-		t.Errorf("check requested by %s, console errors %s; want ada@example.com and no errors", by, ada.Errors)
+	if by := <-checkedBy; by != "ada@example.com" || len(ada.Errors(gitea.URL)) > 0 {
+		t.Errorf("check requested by %s, console errors %s; want ada@example.com and no errors", by, ada.Errors(gitea.URL))
 	}
 
 	// Ada's page stays open while her session ends, as it does when the service restarts.

@@ -1,9 +1,26 @@
+//go:build integration || pictures
+
 package browsertest
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"time"
+
+	"github.com/chromedp/cdproto"
+	"github.com/chromedp/cdproto/accessibility"
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
 )
 
 const (
@@ -22,85 +39,116 @@ type T interface {
 
 // A Page is a browser tab with its own browser context, so it starts without cookies.
 type Page struct {
-	// Errors are the errors that were logged to the console.
-	Errors []string
+	t   T
+	ctx context.Context // identifies the tab to chromedp
 
-	t       T
-	browser *Browser
-	session string
+	mu            sync.Mutex
+	consoleErrors []string
 }
 
 // Open opens a blank page with the width of a phone.
 func (b *Browser) Open(t T) *Page {
 	t.Helper()
-	p := &Page{t: t, browser: b}
-	var browserContext struct{ BrowserContextID string }
-	p.mustCall("Target.createBrowserContext", nil, &browserContext)
-	t.Cleanup(func() {
-		p.session = ""
-		p.mustCall("Target.disposeBrowserContext", map[string]any{"browserContextId": browserContext.BrowserContextID}, nil)
-	})
-	var target struct{ TargetID string }
-	p.mustCall("Target.createTarget", map[string]any{"url": "about:blank", "browserContextId": browserContext.BrowserContextID}, &target)
-	var session struct{ SessionID string }
-	p.mustCall("Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &session)
-	p.session = session.SessionID
-	p.mustCall("Emulation.setScrollbarsHidden", map[string]any{"hidden": true}, nil)
-	p.SetWidth(360)
-	for _, domain := range []string{"Page", "Runtime", "Log"} {
-		p.mustCall(domain+".enable", nil, nil)
+	p := &Page{t: t}
+	ctx, closeTab := chromedp.NewContext(b.ctx, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.recordConsoleError))
+	t.Cleanup(closeTab)
+	p.ctx = ctx
+
+	// The tab lives as long as the context of its first action, so that one has no timeout.
+	if err := chromedp.Do(ctx); err != nil {
+		t.Fatalf("open a tab: %v", err)
 	}
-	p.mustCall("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": "alert = console.error"}, nil) // an alert would block the page
+
+	p.SetWidth(360)
+	call(p, emulation.SetScrollbarsHidden, emulation.SetScrollbarsHiddenParams{Hidden: true})
+	// An alert would block the page.
+	call(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: "alert = console.error"})
 	return p
 }
 
-// recordConsoleError adds the event to Errors if it is an exception or a console error.
-func (p *Page) recordConsoleError(event message, text string) {
-	if event.Session != p.session {
-		return // the event belongs to another page
-	}
-	if event.Method == "Runtime.exceptionThrown" || event.Params.Entry.Level == "error" || event.Method == "Runtime.consoleAPICalled" && event.Params.Type == "error" {
-		p.Errors = append(p.Errors, text)
-	}
+// run runs an action in the page, for at most waitTimeout.
+func run[R any](p *Page, action chromedp.Action[R]) (R, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, waitTimeout)
+	defer cancel()
+	return chromedp.Run(ctx, action)
 }
 
-func (p *Page) mustCall(method string, params, result any) {
+// call sends a DevTools command for which chromedp has no action. An error fails the test.
+func call[P, R any](p *Page, command cdp.Command[P, R], params P) R {
 	p.t.Helper()
-	if err := p.browser.call(p, method, params, result); err != nil {
-		p.t.Fatalf("%s: %v", method, err)
+	result, err := run(p, func(ctx context.Context, tab *chromedp.Target) (R, error) { return cdp.Call(ctx, tab, command, params) })
+	if err != nil {
+		p.t.Fatalf("%s: %v", command.Method, err)
 	}
+	return result
+}
+
+// recordConsoleError keeps the event if it is an exception or a console error.
+func (p *Page) recordConsoleError(event any) {
+	var isError bool
+	switch event := event.(type) {
+	case *runtime.EventExceptionThrown:
+		isError = true
+	case *runtime.EventConsoleAPICalled:
+		isError = event.Type == runtime.ConsoleAPICalledTypeError
+	case *log.EventEntryAdded:
+		isError = event.Entry.Level == log.EntryLevelError
+	}
+	if !isError {
+		return
+	}
+
+	text, _ := json.Marshal(event) // it was decoded from JSON
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.consoleErrors = append(p.consoleErrors, string(text))
+}
+
+// Errors returns the DevTools events, as JSON, of the errors that the console has shown. It omits those that contain an ignored text.
+func (p *Page) Errors(ignored ...string) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.consoleErrors), func(event string) bool {
+		return slices.ContainsFunc(ignored, func(text string) bool { return strings.Contains(event, text) })
+	})
 }
 
 // SetWidth sets the width of the viewport. Below 500 pixels, the browser emulates a mobile device.
 func (p *Page) SetWidth(width int) {
 	p.t.Helper()
-	p.mustCall("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500}, nil)
+	call(p, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{
+		Width:             int64(width),
+		Height:            800,
+		DeviceScaleFactor: 1,
+		Mobile:            width < 500,
+	})
 }
 
 // SetDarkMode sets whether the user prefers a dark color scheme.
 func (p *Page) SetDarkMode(dark bool) {
 	p.t.Helper()
-	p.mustCall("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[dark]}}}, nil)
+	scheme := &emulation.MediaFeature{Name: "prefers-color-scheme", Value: "light"}
+	if dark {
+		scheme.Value = "dark"
+	}
+	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{scheme}})
 }
 
 // Visit navigates to url, follows redirects, and waits until the page has loaded.
 func (p *Page) Visit(url string) {
 	p.t.Helper()
-	p.Eval("window.left = true")
-	var navigation struct{ ErrorText string }
-	p.mustCall("Page.navigate", map[string]any{"url": url}, &navigation)
-	if navigation.ErrorText != "" {
-		p.t.Fatalf("navigate to %s: %s", url, navigation.ErrorText)
+	if _, err := run(p, chromedp.Navigate(url)); err != nil {
+		p.t.Fatalf("navigate to %s: %v", url, err)
 	}
-	p.WaitUntil("!window.left && document.readyState === 'complete'")
 }
 
-// WaitUntil waits until a JavaScript expression is true.
+// WaitUntil waits until a JavaScript expression is true. Unlike chromedp.Poll, it keeps waiting across navigations.
 func (p *Page) WaitUntil(expression string) {
 	p.t.Helper()
 	for end := time.Now().Add(waitTimeout); p.Eval(expression) != true; <-time.After(pollInterval) {
 		if time.Now().After(end) {
-			p.t.Fatalf("timed out waiting for %s to be true; the page shows:\n%v", expression, p.Eval("location.href + ': ' + document.body.innerText"))
+			shown := p.Eval("location.href + ': ' + document.body.innerText")
+			p.t.Fatalf("timed out waiting for %s to be true; the page shows:\n%v", expression, shown)
 		}
 	}
 }
@@ -108,19 +156,20 @@ func (p *Page) WaitUntil(expression string) {
 // Eval returns the value of a JavaScript expression. It returns nil if the evaluation fails, for example during a navigation.
 func (p *Page) Eval(expression string) any {
 	p.t.Helper()
-	var got struct{ Result struct{ Value any } }
-	err := p.browser.call(p, "Runtime.evaluate", map[string]any{"expression": expression, "returnByValue": true, "awaitPromise": true}, &got)
-	if _, isProtocolError := errors.AsType[protocolError](err); err != nil && !isProtocolError {
+	value, err := run(p, chromedp.Evaluate[any](expression, chromedp.EvalAwaitPromise))
+	_, threw := errors.AsType[*chromedp.ExceptionError](err)
+	_, rejected := errors.AsType[*cdproto.Error](err)
+	if err != nil && !threw && !rejected {
 		p.t.Fatalf("evaluate an expression: %v", err)
 	}
-	return got.Result.Value
+	return value
 }
 
 // Type types text into the first field that matches selector.
 func (p *Page) Type(selector, text string) {
 	p.t.Helper()
 	p.WaitUntil(fmt.Sprintf("(document.querySelector(%q).focus(), true)", selector))
-	p.mustCall("Input.insertText", map[string]any{"text": text}, nil)
+	call(p, input.InsertText, input.InsertTextParams{Text: text})
 }
 
 // Click clicks the first element that matches selector.
@@ -132,13 +181,18 @@ func (p *Page) Click(selector string) {
 // AccessibilityTree returns the role and name of every node in the accessibility tree, which is what a screen reader announces.
 func (p *Page) AccessibilityTree() []string {
 	p.t.Helper()
-	var tree struct {
-		Nodes []struct{ Role, Name struct{ Value string } }
-	}
-	p.mustCall("Accessibility.getFullAXTree", nil, &tree)
 	var all []string
-	for _, n := range tree.Nodes {
-		all = append(all, n.Role.Value+" "+n.Name.Value)
+	for _, node := range call(p, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{}).Nodes {
+		all = append(all, textOf(node.Role)+" "+textOf(node.Name))
 	}
 	return all
+}
+
+// textOf returns a property of an accessibility node, or "" if it is missing or not a string.
+func textOf(property *accessibility.Value) string {
+	var text string
+	if property != nil {
+		_ = json.Unmarshal(property.Value, &text)
+	}
+	return text
 }

@@ -1,3 +1,5 @@
+//go:build integration || pictures
+
 package browsertest
 
 import (
@@ -13,6 +15,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
 )
 
 // Screenshot saves a screenshot of the whole page in the directory $QUORATE_SCREENSHOTS, if that variable is set.
@@ -38,9 +43,13 @@ func (p *Page) captureScreenshot(name, clip string) {
 	if folder == "" {
 		return
 	}
-	rectangle := p.Eval(clip)
-	var shot struct{ Data []byte }
-	p.mustCall("Page.captureScreenshot", map[string]any{"captureBeyondViewport": true, "clip": rectangle}, &shot)
+
+	rectangle, err := run(p, chromedp.Evaluate[*page.Viewport](clip))
+	if err != nil {
+		p.t.Fatalf("measure the screenshot %s: %v", name, err)
+	}
+	shot := call(p, page.CaptureScreenshot, page.CaptureScreenshotParams{Clip: rectangle, CaptureBeyondViewport: new(true)})
+
 	picture, err := png.Decode(bytes.NewReader(shot.Data))
 	if err == nil {
 		var small bytes.Buffer
