@@ -5,6 +5,9 @@
 //	testreport [-summary FILE] [-v] -- [GO TEST FLAGS] PACKAGES [-args TEST FLAGS]
 //
 // Write go test's flags as -name=value. It exits 1 if a test fails, or if no test ran.
+//
+// gotestsum 1.13 cannot replace it. If a goroutine panics just after a parallel test has passed, go test attributes the panic to
+// that test, and gotestsum discards it with the test's output. It also reports every test that waits in t.Parallel as failed.
 package main
 
 import (
