@@ -12,7 +12,6 @@ import (
 	"github.com/robfig/cron/v3"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/internal/confirm"
 )
 
 // Annotations about drift: changes to AWS that appear after a commit was fully applied.
@@ -80,8 +79,6 @@ func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 		switch {
 		case hasClass && !slices.Contains(DriftClasses, class):
 			return nil, unknownValueMessage("risk class", class, DriftClasses)
-		case mode == "ask":
-			return nil, "ask was replaced by report, which prints an ID for " + confirm.Annotation + "; write report"
 		case !slices.Contains(driftModeNames, mode):
 			return nil, unknownValueMessage("drift policy", mode, driftModeNames)
 		case isDuplicate && hasClass:

@@ -31,7 +31,6 @@ func TestInvalidDriftPolicyIsRejectedWithAHint(t *testing.T) {
 		"fix, rolling=":               `"" is not a drift policy; use one of fix, report`,
 		"fix, =report":                `"" is not a risk class; use one of metadata, in place`,
 		"rolling=report, rolling=fix": `"rolling" is listed twice`,
-		"fix, rolling=ask":            "ask was replaced by report",
 		"fix, report":                 "there are two default modes",
 	} {
 		if got := validateDriftPolicy(manifest{}, value); !strings.HasPrefix(got, want) {

@@ -113,14 +113,12 @@ func findMisspeltAnnotations(source kopsspec.Source, metadata kopsspec.Metadata,
 	return problems
 }
 
-// correctMisspeltName returns the full name of the known annotation that a name without the prefix resembles. The names of obsolete
-// annotations, and of the Cluster's on an InstanceGroup, are not misspelt: annotationRule has better advice for them.
+// correctMisspeltName returns the full name of the known annotation that a name without the prefix resembles. An annotation of
+// the Cluster on an InstanceGroup is not misspelt: annotationRule says where it belongs.
 func correctMisspeltName(name string, known map[string]annotation) (corrected string, isMisspelt bool) {
 	_, isKnown := known[name]
 	_, isForCluster := clusterAnnotations[name]
-	_, isReplaced := replacedAnnotations[name]
-	isObsolete := isReplaced || name == obsoleteScalingSchedule || name == obsoleteBootstrap
-	if isKnown || isForCluster || isObsolete {
+	if isKnown || isForCluster {
 		return "", false
 	}
 

@@ -6,13 +6,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
-	"github.com/quorate/quorate/internal/confirm"
-)
-
-// Annotations that earlier releases had, and that nothing replaces.
-const (
-	obsoleteScalingSchedule = "scaling-schedule"
-	obsoleteBootstrap       = "bootstrap"
 )
 
 var annotationRules = []rule{
@@ -40,7 +33,7 @@ func checkLabels(source kopsspec.Source, labels map[string]string, r *report) {
 	}
 }
 
-// checkAnnotations reports the annotations of one document that are obsolete, unknown or have an invalid value. Misspelt ones
+// checkAnnotations reports the annotations of one document that are unknown or have an invalid value. Misspelt ones
 // have already been reported and corrected; see [decodeFiles].
 func checkAnnotations(m manifest, source kopsspec.Source, annotations map[string]string, known map[string]annotation, r *report) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
@@ -51,21 +44,10 @@ func checkAnnotations(m manifest, source kopsspec.Source, annotations map[string
 
 		path := annotationPath(shortName)
 		definition, isKnown := known[shortName]
-		advice, isReplaced := replacedAnnotations[shortName]
-		switch {
-		case isReplaced:
-			r.errorf(source, path, "this annotation was replaced by %s; remove it, and %s", confirm.Annotation, advice)
-		case shortName == obsoleteScalingSchedule:
-			r.errorf(source, path,
-				"this annotation is no longer supported; remove it, and create scheduled actions on the Auto Scaling group yourself")
-		case shortName == obsoleteBootstrap:
-			r.warnf(source, path, "this annotation has no effect; remove it")
-		case !isKnown:
+		if !isKnown {
 			r.errorf(source, path, "%s", unknownAnnotationMessage(shortName, known))
-		default:
-			if problem := definition.validate(m, annotations[name]); problem != "" {
-				r.errorf(source, path, "%s", problem)
-			}
+		} else if problem := definition.validate(m, annotations[name]); problem != "" {
+			r.errorf(source, path, "%s", problem)
 		}
 	}
 }

@@ -1,9 +1,6 @@
 package desired
 
 import (
-	"fmt"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/topology"
@@ -34,19 +31,5 @@ func TestACPUTargetIsAPercentage(t *testing.T) {
 		if got := validateCPUTarget(manifest{}, value) == ""; got != good {
 			t.Errorf("%q is accepted: %t, want the opposite", value, got)
 		}
-	}
-}
-
-func TestScalingScheduleIsAnErrorAtItsLine(t *testing.T) {
-	const annotation = `    quorate.dev/scaling-schedule: "0 6 * * * min=1 max=2"`
-	good := string(readFile(t, "testdata/clusters/private.yaml"))
-	text := applyEdits(t, good, []edit{{"  name: nodes\n", "  name: nodes\n  annotations:\n" + annotation + "\n"}})
-	line := slices.Index(strings.Split(text, "\n"), annotation) + 1
-
-	clusters, problems := Build([]File{{Name: "k.yaml", Data: []byte(text)}})
-
-	want := fmt.Sprintf("k.yaml:%d:", line)
-	if got := listProblems(problems); len(clusters) > 0 || !strings.Contains(got, want) {
-		t.Errorf("got %d clusters and these problems, want no cluster and an error at %s\n%s", len(clusters), want, got)
 	}
 }

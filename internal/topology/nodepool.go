@@ -26,7 +26,7 @@ type NodePool struct {
 	// Max is the limit on its nodes, or zero if it has none.
 	Max int `json:"max,omitempty"`
 	// Closed is true for a static pool with a limit of zero, which Quorate sets before it drains a deleted group.
-	Closed bool `json:"closed,omitempty" default:""`
+	Closed bool `json:"closed,omitempty"`
 	// Template is a hash of the settings whose change makes Karpenter replace the nodes.
 	Template  string    `json:"template,omitempty"`
 	Ownership Ownership `json:"ownership"`

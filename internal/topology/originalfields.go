@@ -99,7 +99,7 @@ var originalFields = map[reflect.Type][]string{
 		"name", "subnet", "elasticIP", "tags", "ownership",
 	},
 	reflect.TypeFor[NodePool](): {
-		"name", "replicas", "max", "template", "ownership",
+		"name", "replicas", "max", "template", "ownership", "closed",
 	},
 	reflect.TypeFor[OIDCProvider](): {
 		"issuer", "clientIDs", "thumbprints", "tags", "ownership",
@@ -121,6 +121,7 @@ var originalFields = map[reflect.Type][]string{
 	},
 	reflect.TypeFor[SecurityGroupRule](): {
 		"group", "direction", "protocol", "fromPort", "toPort", "cidr", "peer", "prefixList", "tags", "ownership",
+		"forService",
 	},
 	reflect.TypeFor[SpotOptions](): {
 		"maxPrice", "durationMinutes", "interruption",

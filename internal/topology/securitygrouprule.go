@@ -31,7 +31,7 @@ type SecurityGroupRule struct {
 	PrefixList string       `json:"prefixList,omitempty"`
 	// ForService is set if a controller in the cluster has added the rule for the load balancer of a Service. It is only set on a
 	// rule that was read from AWS.
-	ForService bool `json:"forService,omitempty" default:""`
+	ForService bool `json:"forService,omitempty"`
 	// Tags is empty for the rules that kops leaves without tags.
 	Tags      Tags      `json:"tags,omitempty"`
 	Ownership Ownership `json:"ownership"`
