@@ -65,7 +65,7 @@ func TestGroupWithoutImageGetsTheKopsDefaultImage(t *testing.T) {
 			}
 			// A pinned image takes precedence, so a newer default image does not replace instances.
 			request := ImageRequest{Template: topology.LaunchTemplate{Name: "nodes.k.example.com"}.Ref()}
-			pinned := clusters[0].WithImages([]PinnedImage{{ImageRequest: request, AMI: "ami-1", Image: "ami-1"}})
+			pinned := clusters[0].WithImages([]ResolvedImage{{ImageRequest: request, AMI: "ami-1", Image: "ami-1"}})
 			if got := findLaunchTemplate(t, renderWithKops(t, pinned), "nodes.k.example.com").Image; got != "ami-1" || pinned.Digest != clusters[0].Digest {
 				t.Errorf("image = %s, want the pinned ami-1 and an unchanged digest", got)
 			}
@@ -104,7 +104,7 @@ func TestKubernetesObjectsBelongToTheClusterInTheirFileOrFolder(t *testing.T) {
 func TestClusterWithoutConfigBaseUsesTheDefaultStateStore(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	bare := []File{{"k.yaml", []byte(strings.Replace(good, "  configBase: s3://state.example.com/k.example.com\n", "", 1))}}
-	clusters, problems := BuildWithStore("s3://state.example.com/", bare, nil)
+	clusters, problems := BuildChecked("s3://state.example.com/", bare, nil, nil)
 	if len(clusters) != 1 {
 		t.Fatal(listProblems(problems))
 	}

@@ -28,17 +28,14 @@ type ValidateFunc func(c Cluster, hasErrors bool) (Cluster, []Problem)
 
 // Build reads the manifests of any number of clusters. It returns the clusters that have no error, sorted by name, and the
 // problems of all files, in the order of [kopsspec.SortProblems]. A warning does not exclude a cluster.
-func Build(files []File) ([]Cluster, []Problem) { return BuildWithStore("", files, nil) }
+func Build(files []File) ([]Cluster, []Problem) { return BuildChecked("", files, nil, nil) }
 
-// BuildWithStore is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If validate is not
-// nil, it checks each cluster further, and its problems are returned too, except at positions that already have an error.
-// validate is not called for a cluster that is unsafe for kops to read, such as one that names a local path.
-func BuildWithStore(store string, files []File, validate ValidateFunc) ([]Cluster, []Problem) {
-	return BuildChecked(store, files, nil, validate)
-}
-
-// BuildChecked is like [BuildWithStore], and also reports fields that kops does not know or that have the wrong type. If schemaOf
-// is nil, it skips that check.
+// BuildChecked is like [Build], with further inputs, each of which may be zero:
+//
+//   - store is the state store, such as s3://BUCKET, of clusters without configBase.
+//   - schemaOf makes it report the fields that kops does not know, or that have the wrong type.
+//   - validate checks each cluster further. Its problems are returned too, except at positions that already have an error. It
+//     is not called for a cluster that is unsafe for kops to read, such as one that names a local path.
 func BuildChecked(store string, files []File, schemaOf SchemaFunc, validate ValidateFunc) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster

@@ -132,7 +132,7 @@ func TestValidatorProblemsAreAddedExceptWhereARuleFailed(t *testing.T) {
 		}
 		return c, []Problem{c.Problem("nodes", "spec.maxSize", "it is below minSize"), c.Problem("", "spec.kubernetesVersion", "it is none"), c.Problem("", "spec.sshAccess", "it is odd")}
 	}
-	clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(bad)}}, validate)
+	clusters, problems := BuildChecked("", []File{{"k.yaml", []byte(bad)}}, nil, validate)
 	var paths []string
 	for _, p := range problems {
 		paths = append(paths, p.Path)
@@ -140,7 +140,7 @@ func TestValidatorProblemsAreAddedExceptWhereARuleFailed(t *testing.T) {
 	if diff := cmp.Diff([]string{"spec.kubernetesVersion", "spec.sshAccess", "spec.maxSize"}, paths); diff != "" || len(clusters) > 0 {
 		t.Errorf("got %d clusters, want 0; paths of the problems (-want +got):\n%s", len(clusters), diff)
 	}
-	if clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(good)}}, validate); len(clusters) != 1 || len(problems) > 0 {
+	if clusters, problems := BuildChecked("", []File{{"k.yaml", []byte(good)}}, nil, validate); len(clusters) != 1 || len(problems) > 0 {
 		t.Errorf("valid manifest: got %d clusters, want 1 without problems; problems:\n%s", len(clusters), listProblems(problems))
 	}
 }

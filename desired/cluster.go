@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -32,9 +31,6 @@ type Cluster struct {
 	// ChangedSecrets are the keysets and secrets that the state store has in a version whose public part is not published yet, as
 	// after a rotation. A plan creates them, which only publishes that part.
 	ChangedSecrets []topology.Ref
-	// FollowedImages lists, separated by spaces, the AMIs of the groups that get newer images without a commit
-	// (quorate.dev/follow-image). [Cluster.WithImages] sets it.
-	FollowedImages string
 
 	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.WithKubernetesVersion] has overridden it.
 	KubernetesVersion string
@@ -66,6 +62,7 @@ type Cluster struct {
 	Warnings []string
 
 	manifest manifest
+	images   []ResolvedImage
 }
 
 // StateStore returns the URL of the state store that contains the cluster's folder, as for kops's --state.
@@ -126,9 +123,7 @@ func (c Cluster) Images() (names []string) {
 }
 
 // HasEtcd reports whether the cluster runs an etcd cluster of that name.
-func (c Cluster) HasEtcd(name string) bool {
-	return slices.ContainsFunc(c.manifest.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == name })
-}
+func (c Cluster) HasEtcd(name string) bool { return c.manifest.hasEtcd(name) }
 
 // A Balancer is the load balancer in front of the API servers.
 type Balancer struct {

@@ -14,6 +14,7 @@ import (
 const digestLength = 10
 
 // Records and confirmation IDs contain the digest, so these texts never change, whatever becomes of the types that they resemble.
+// If Metadata were printed with %#v, a release that adds a field to it would change every digest, and so void every confirmation.
 const (
 	metadataEncoding = `kopsspec.Metadata{Name:%q, Labels:%#v, Annotations:%#v}`
 	sshKeyEncoding   = `struct { PublicKey string "json:\"publicKey\"" }{PublicKey:%q}`

@@ -98,7 +98,7 @@ func (m manifest) recordsForName(name string, loadBalancer topology.Ref, placeho
 // Ref.
 func (m manifest) findLoadBalancer(rendered topology.Topology, name string) topology.Ref {
 	for _, kind := range []topology.Kind{topology.KindLoadBalancer, topology.KindClassicELB} {
-		ref := m.resourceRef(kind, name)
+		ref := topology.Ref{Kind: kind, Name: m.qualifiedName(name)}
 		if _, found := rendered.Get(ref); found {
 			return ref
 		}

@@ -18,7 +18,7 @@ func FuzzBuild(f *testing.F) {
 		f.Add(archive.Files[0].Data)
 	}
 	f.Fuzz(func(_ *testing.T, data []byte) {
-		BuildWithStore("", []File{{"fuzz.yaml", data}}, func(c Cluster, _ bool) (Cluster, []Problem) {
+		BuildChecked("", []File{{"fuzz.yaml", data}}, nil, func(c Cluster, _ bool) (Cluster, []Problem) {
 			c.SketchRequest("123456789012")
 			return c, nil
 		})

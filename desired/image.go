@@ -2,7 +2,6 @@ package desired
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -35,20 +34,6 @@ type ImageRequest struct {
 	ClusterRefresh, GroupRefresh string
 }
 
-// An ImagePin is the AMI that a group is pinned to, and the request that it was resolved from. Quorate saves it in the state
-// store ([Settings]), so that the group keeps the AMI when its image name resolves to a newer one.
-type ImagePin struct {
-	AMI            string `json:"ami"`
-	Name           string `json:"name"`
-	ClusterRefresh string `json:"clusterRefresh,omitempty"`
-	GroupRefresh   string `json:"groupRefresh,omitempty"`
-	// Followed says that quorate.dev/follow-image chose the AMI.
-	Followed bool `json:"followed,omitempty"`
-	// Previous is the earlier pin, which the group returns to if the commit that changed the image is reverted. It is kept while
-	// the group still uses its AMI.
-	Previous *ImagePin `json:"previous,omitempty"`
-}
-
 // ImageRequests returns one request for each group with a launch template, in the order of the manifests. It returns nil until
 // c.Topology has the resources that kops generates.
 func (c Cluster) ImageRequests() []ImageRequest {
@@ -75,33 +60,36 @@ func (c Cluster) ImageRequests() []ImageRequest {
 	return requests
 }
 
-// A PinnedImage is an [ImageRequest] with the AMI that it resolves to.
-type PinnedImage struct {
+// A ResolvedImage is an [ImageRequest] with the AMI that a plan has chosen for it.
+type ResolvedImage struct {
 	ImageRequest
 	AMI string
 	// Image is the value of [topology.LaunchTemplate.Image]: a name that resolves to the AMI today, or else the AMI's id.
 	Image string
 }
 
-// WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.WithTopology]. It
-// also sets FollowedImages.
-func (c Cluster) WithImages(images []PinnedImage) Cluster {
-	c.manifest.images = map[string]PinnedImage{}
-	c.FollowedImages = ""
-	for _, image := range images {
-		c.manifest.images[image.Template.Name] = image
-		if image.Follow {
-			c.FollowedImages += " " + image.AMI
-		}
-	}
+// WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.WithTopology].
+func (c Cluster) WithImages(images []ResolvedImage) Cluster {
+	c.images = slices.Clone(images)
 	return c
 }
 
-// PinnedImages returns what [Cluster.WithImages] was given, sorted by launch template.
-func (c Cluster) PinnedImages() []PinnedImage {
-	return slices.SortedFunc(maps.Values(c.manifest.images), func(a, b PinnedImage) int {
+// ResolvedImages returns what [Cluster.WithImages] was given, sorted by launch template.
+func (c Cluster) ResolvedImages() []ResolvedImage {
+	return slices.SortedFunc(slices.Values(c.images), func(a, b ResolvedImage) int {
 		return cmp.Compare(a.Template.Name, b.Template.Name)
 	})
+}
+
+// FollowedAMIs returns the AMIs of the groups that get newer images without a commit (quorate.dev/follow-image), in the order
+// in which [Cluster.WithImages] was given them.
+func (c Cluster) FollowedAMIs() (amis []string) {
+	for _, image := range c.images {
+		if image.Follow {
+			amis = append(amis, image.AMI)
+		}
+	}
+	return amis
 }
 
 // Architecture returns the CPU architecture of an instance group's instance types: arm64 or x86_64. It is the fallback for when

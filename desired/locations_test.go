@@ -17,7 +17,7 @@ func buildWithValidator(t *testing.T, c ruleCase) (problems []Problem, reachedKo
 		}
 		text = strings.ReplaceAll(text, e.old, e.new)
 	}
-	_, problems = BuildWithStore("", []File{{"k.yaml", []byte(text)}}, func(c Cluster, _ bool) (Cluster, []Problem) {
+	_, problems = BuildChecked("", []File{{"k.yaml", []byte(text)}}, nil, func(c Cluster, _ bool) (Cluster, []Problem) {
 		reachedKops = true
 		return c, nil
 	})

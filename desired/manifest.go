@@ -16,8 +16,6 @@ type manifest struct {
 	sshKeys []kopsspec.SSHCredential
 	addons  []kopsspec.Object
 	region  string
-	// images has the AMI that was chosen for each launch template, by the template's name; see [Cluster.WithImages].
-	images map[string]PinnedImage
 	// hasDecodeErrors is set if the file of one of the kops documents could not be fully decoded, or has a misspelt key. The
 	// manifest is still validated, but [Build] does not return the cluster.
 	hasDecodeErrors bool
@@ -38,16 +36,8 @@ func (m manifest) sources() []kopsspec.Source {
 // partition returns the cluster's AWS partition, such as aws or aws-cn.
 func (m manifest) partition() string { return topology.Partition(m.region) }
 
-// resourceRef returns a reference to the resource named PREFIX.CLUSTER.
-func (m manifest) resourceRef(kind topology.Kind, prefix string) topology.Ref {
-	return topology.Ref{Kind: kind, Name: m.qualifiedName(prefix)}
-}
-
 // qualifiedName returns PREFIX.CLUSTER.
 func (m manifest) qualifiedName(prefix string) string { return prefix + "." + m.Name() }
-
-// networkPlugin returns the name of the network plugin, or "" if none is set. Several names are joined with "and".
-func (m manifest) networkPlugin() string { return strings.Join(m.Plugins(), " and ") }
 
 // findSubnet returns the subnet with the given name, or the zero value. kops reports references to unknown subnets.
 func (m manifest) findSubnet(name string) kopsspec.Subnet {
@@ -72,6 +62,10 @@ func (m manifest) findGroup(name string) kopsspec.InstanceGroup {
 		return m.groups[i]
 	}
 	return kopsspec.InstanceGroup{}
+}
+
+func (m manifest) hasEtcd(name string) bool {
+	return slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == name })
 }
 
 func (m manifest) controlPlaneGroups() []kopsspec.InstanceGroup {
@@ -122,5 +116,5 @@ var groupInfixes = map[kopsspec.Role]string{kopsspec.ControlPlane: ".masters", k
 
 // groupRef returns a reference to the group's Auto Scaling group. Its launch template has the same name.
 func (m manifest) groupRef(g kopsspec.InstanceGroup) topology.Ref {
-	return m.resourceRef(topology.KindAutoScalingGroup, g.Name()+groupInfixes[g.Role()])
+	return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: m.qualifiedName(g.Name() + groupInfixes[g.Role()])}
 }

@@ -2,12 +2,9 @@ package desired
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 const restoreAnnotation = "restore"
@@ -51,8 +48,7 @@ func (m manifest) parseRestore(value string) (RestoreRequest, error) {
 	for _, word := range words[1:] {
 		etcdCluster, backup, _ := strings.Cut(word, "=")
 		_, isBackup := parseBackupTime(backup)
-		isEtcd := slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == etcdCluster })
-		if !isEtcd || !isBackup || etcdCluster == "main" {
+		if !m.hasEtcd(etcdCluster) || !isBackup || etcdCluster == "main" {
 			return RestoreRequest{}, fmt.Errorf("%q does not name a backup of another etcd cluster; "+
 				"after the backup or the time, you can write events=BACKUP", word)
 		}

@@ -2,7 +2,6 @@ package desired
 
 import (
 	"path"
-	"slices"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 )
@@ -16,7 +15,58 @@ type rule struct {
 
 // rules are the checks that kops lacks. kops validates every manifest too, so its checks are not repeated here. The rules reject
 // what would harm a cluster, and what AWS would only reject once harm is done.
-var rules = slices.Concat(clusterRules, annotationRules, networkRules, etcdRules, groupRules, scalingRules, awsRules)
+var rules = []rule{
+	{name: "the cluster's name is a DNS name", check: clusterNameRule},
+	{name: "the cloud is AWS", check: cloudRule},
+	{name: "the Kubernetes version is well-formed", check: versionRule},
+	{name: "the version of kops is tested", check: kopsVersionRule},
+	{name: "the state store is a bucket", check: stateStoreRule},
+	{name: "locations are remote", check: locationRule},
+	{name: "file assets and hooks reach a node", check: assetRoleRule},
+	{name: "there is a network plugin", check: pluginRule},
+	{name: "the API does not use a Classic Load Balancer", check: loadBalancerRule},
+	{name: "the hosted zone is valid and DNS names are unique", check: recordRule},
+	{name: "there is one readable SSH key", check: sshKeyRule},
+	{name: "annotations for Quorate are known and well-formed", check: annotationRule},
+
+	{name: "all subnets have valid zones in one region", check: zoneRule},
+	{name: "CIDRs have valid sizes and do not overlap", check: cidrRule},
+	{name: "the service range is not too large for the API server", check: serviceRangeRule},
+	{name: "networkID is set if all subnets already exist", check: existingSubnetsRule},
+	{name: "NAT gateways do not share a public IP", check: publicIPRule},
+	{name: "access lists have no duplicates", check: accessRule},
+
+	{name: "there is an etcd cluster main", check: etcdMainRule},
+	{name: "etcd has at most seven members", check: etcdCountRule},
+	{name: "etcd members run on control-plane nodes", check: etcdMemberRule},
+	{name: "no two members share an instance", check: etcdSpreadRule},
+	{name: "etcd clusters do not share a backup store", check: etcdBackupRule},
+	{name: "control-plane nodes are spread over zones", check: etcdZoneRule},
+
+	{name: "group names are valid and unique", check: groupNameRule},
+	{name: "a control-plane group is one instance in one zone", check: controlPlaneRule},
+	{name: "a cluster stops as a whole", check: stopRule},
+	{name: "instance types are known", check: machineTypeRule},
+	{name: "AWS cannot terminate control-plane nodes on its own", check: controlPlaneTerminationRule},
+	{name: "a group has an image", check: imageRule},
+	{name: "Karpenter is enabled if a group uses it", check: karpenterRule},
+	{name: "labels and taints are valid in Kubernetes", check: labelRule},
+	{name: "instances can be replaced", check: suspendRule},
+	{name: "only groups without etcd members scale", check: scalingRoleRule},
+	{name: "a group with a CPU target has room to scale", check: scalingRangeRule},
+
+	// Of what AWS refuses, these have only what it would refuse too late: when an instance is already terminated, or an etcd
+	// volume retired.
+	{name: "cloudLabels do not override kops's tags", check: tagRule},
+	{name: "cloudLabels are tags that AWS allows", check: tagLimitsRule},
+	{name: "labels and taints fit into the keys of tags", check: labelTagRule},
+	{name: "ARNs are valid in the cluster's partition and region", check: arnRule},
+	{name: "KMS keys are in the cluster's region", check: kmsKeyRule},
+	{name: "volumes are within the limits of EBS", check: diskRule},
+	{name: "additional volumes have valid, unique device names", check: deviceRule},
+	{name: "maxPrice is a positive number", check: maxPriceRule},
+	{name: "sizes are not negative", check: minSizeRule},
+}
 
 // checkOwners reports documents that belong to no cluster, and clusters with a missing or duplicate name.
 func checkOwners(docs kopsspec.Documents, r *report) {
@@ -41,16 +91,13 @@ func checkOwners(docs kopsspec.Documents, r *report) {
 	for _, key := range docs.SSHCredentials {
 		checkOwner("SSH credential", key.Cluster(), key.Source, clusters, r)
 	}
-	checkObjects(docs, r)
-}
 
-// checkObjects reports addons whose cluster cannot be determined. Addons have no cluster label; see [ownerOf].
-func checkObjects(docs kopsspec.Documents, r *report) {
-	for _, o := range docs.Objects {
-		if _, ok := ownerOf(o, docs.Clusters); !ok {
-			r.errorf(o.Source, "",
+	// Addons have no cluster label.
+	for _, addon := range docs.Objects {
+		if _, ok := ownerOf(addon, docs.Clusters); !ok {
+			r.errorf(addon.Source, "",
 				"the %s is for the cluster that is described beside it, and there is not exactly one; put it into the file of its cluster",
-				o.Kind)
+				addon.Kind)
 		}
 	}
 }

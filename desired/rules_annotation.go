@@ -8,10 +8,6 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-var annotationRules = []rule{
-	{name: "annotations for Quorate are known and well-formed", check: annotationRule},
-}
-
 func annotationRule(m manifest, r *report) {
 	checkAnnotations(m, m.Source, m.Metadata.Annotations, clusterAnnotations, r)
 	checkLabels(m.Source, m.Metadata.Labels, r)

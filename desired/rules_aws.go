@@ -10,19 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// awsRules have only what AWS would refuse too late: when an instance is already terminated, or an etcd volume retired.
-var awsRules = []rule{
-	{name: "cloudLabels do not override kops's tags", check: tagRule},
-	{name: "cloudLabels are tags that AWS allows", check: tagLimitsRule},
-	{name: "labels and taints fit into the keys of tags", check: labelTagRule},
-	{name: "ARNs are valid in the cluster's partition and region", check: arnRule},
-	{name: "KMS keys are in the cluster's region", check: kmsKeyRule},
-	{name: "volumes are within the limits of EBS", check: diskRule},
-	{name: "additional volumes have valid, unique device names", check: deviceRule},
-	{name: "maxPrice is a positive number", check: maxPriceRule},
-	{name: "sizes are not negative", check: minSizeRule},
-}
-
 // The limits of AWS for tags (Tagging AWS Resources User Guide, "Tag naming limits and requirements").
 const (
 	maxTags = 50
@@ -39,8 +26,8 @@ var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/c
 // controlCharacter matches what Auto Scaling's API model refuses in a tag (TagKey, TagValue), and a manifest can contain.
 var controlCharacter = regexp.MustCompile(`[\x00-\x08\x0b\x0c\x0e-\x1f]`)
 
-// tagRule rejects kops's own tags on the Cluster. [Cluster.WithTopology]
-// checks the number of tags, because that includes the tags that kops adds.
+// tagRule rejects kops's own tags on the Cluster. [Cluster.WithTopology] checks the number of tags, because that includes the tags
+// that kops adds.
 func tagRule(m manifest, r *report) {
 	for key := range m.Spec.CloudLabels {
 		if kopsTagKey.MatchString(key) {

@@ -12,20 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/kopsbin"
 )
 
-var clusterRules = []rule{
-	{name: "the cluster's name is a DNS name", check: clusterNameRule},
-	{name: "the cloud is AWS", check: cloudRule},
-	{name: "the Kubernetes version is well-formed", check: versionRule},
-	{name: "the version of kops is tested", check: kopsVersionRule},
-	{name: "the state store is a bucket", check: stateStoreRule},
-	{name: "locations are remote", check: locationRule},
-	{name: "file assets and hooks reach a node", check: assetRoleRule},
-	{name: "there is a network plugin", check: pluginRule},
-	{name: "the API does not use a Classic Load Balancer", check: loadBalancerRule},
-	{name: "the hosted zone is valid and DNS names are unique", check: recordRule},
-	{name: "there is one readable SSH key", check: sshKeyRule},
-}
-
 var (
 	dnsLabel                = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 	kubernetesVersionSyntax = regexp.MustCompile(`^v?1\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
@@ -141,7 +127,7 @@ func pluginRule(m manifest, r *report) {
 	}
 
 	for i, s := range m.Spec.Subnets {
-		if m.networkPlugin() == "kubenet" && s.Type == "Private" {
+		if slices.Equal(m.Plugins(), []string{"kubenet"}) && s.Type == "Private" {
 			r.errorf(m.Source, subnetPath(i, "type"),
 				"kubenet does not work in private subnets, because it supports one route table and they need several; "+
 					"choose another network plugin, such as cilium")

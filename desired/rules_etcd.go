@@ -8,15 +8,6 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-var etcdRules = []rule{
-	{name: "there is an etcd cluster main", check: etcdMainRule},
-	{name: "etcd has at most seven members", check: etcdCountRule},
-	{name: "etcd members run on control-plane nodes", check: etcdMemberRule},
-	{name: "no two members share an instance", check: etcdSpreadRule},
-	{name: "etcd clusters do not share a backup store", check: etcdBackupRule},
-	{name: "control-plane nodes are spread over zones", check: etcdZoneRule},
-}
-
 // maxEtcdMembers is the largest size that the etcd FAQ recommends. More members make etcd slower, but no safer.
 const maxEtcdMembers = 7
 
@@ -29,7 +20,7 @@ func memberPath(i, j int, field string) string {
 }
 
 func etcdMainRule(m manifest, r *report) {
-	if !slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == "main" }) {
+	if !m.hasEtcd("main") {
 		r.errorf(m.Source, "spec.etcdClusters", "there is no etcd cluster main, where Kubernetes keeps its objects; add it")
 	}
 }

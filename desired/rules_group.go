@@ -9,18 +9,6 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-var groupRules = []rule{
-	{name: "group names are valid and unique", check: groupNameRule},
-	{name: "a control-plane group is one instance in one zone", check: controlPlaneRule},
-	{name: "a cluster stops as a whole", check: stopRule},
-	{name: "instance types are known", check: machineTypeRule},
-	{name: "AWS cannot terminate control-plane nodes on its own", check: controlPlaneTerminationRule},
-	{name: "a group has an image", check: imageRule},
-	{name: "Karpenter is enabled if a group uses it", check: karpenterRule},
-	{name: "labels and taints are valid in Kubernetes", check: labelRule},
-	{name: "instances can be replaced", check: suspendRule},
-}
-
 // groupNameSyntax matches valid instance group names. The name is used as a path in the state store, as a node label, and in
 // the name of a launch template.
 var groupNameSyntax = regexp.MustCompile(`^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`)

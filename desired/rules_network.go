@@ -9,15 +9,6 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-var networkRules = []rule{
-	{name: "all subnets have valid zones in one region", check: zoneRule},
-	{name: "CIDRs have valid sizes and do not overlap", check: cidrRule},
-	{name: "the service range is not too large for the API server", check: serviceRangeRule},
-	{name: "networkID is set if all subnets already exist", check: existingSubnetsRule},
-	{name: "NAT gateways do not share a public IP", check: publicIPRule},
-	{name: "access lists have no duplicates", check: accessRule},
-}
-
 func subnetPath(i int, field string) string { return itemPath("spec.subnets", i) + "." + field }
 
 var zoneName = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-[0-9]+[a-z]$`)

@@ -2,11 +2,6 @@ package desired
 
 import "github.com/quorate/quorate/desired/kopsspec"
 
-var scalingRules = []rule{
-	{name: "only groups without etcd members scale", check: scalingRoleRule},
-	{name: "a group with a CPU target has room to scale", check: scalingRangeRule},
-}
-
 // scalingRoleRule rejects a CPU target on control-plane groups and Karpenter groups.
 func scalingRoleRule(m manifest, r *report) {
 	for _, group := range m.groups {

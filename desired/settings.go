@@ -71,6 +71,20 @@ type Settings struct {
 	Inventory []string `json:"inventory,omitempty"`
 }
 
+// An ImagePin is the AMI that a group is pinned to, and the request that it was resolved from. It is stored so that the
+// group keeps the AMI when its image name resolves to a newer one.
+type ImagePin struct {
+	AMI            string `json:"ami"`
+	Name           string `json:"name"`
+	ClusterRefresh string `json:"clusterRefresh,omitempty"`
+	GroupRefresh   string `json:"groupRefresh,omitempty"`
+	// Followed says that quorate.dev/follow-image chose the AMI.
+	Followed bool `json:"followed,omitempty"`
+	// Previous is the earlier pin, which the group returns to if the commit that changed the image is reverted. It is kept while
+	// the group still uses its AMI.
+	Previous *ImagePin `json:"previous,omitempty"`
+}
+
 // An APIEndpoint is how the Kubernetes API is reached.
 type APIEndpoint struct {
 	// API is the public name of the API servers. LoadBalancerClass is empty if they have no load balancer, and

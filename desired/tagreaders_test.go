@@ -156,7 +156,7 @@ func TestValidationWithoutAWSOnlyWarnsOfARefusedTag(t *testing.T) {
 		return c, nil
 	}
 
-	clusters, problems := BuildWithStore("", []File{{Name: "k.yaml", Data: []byte(setup.manifest(t))}}, render)
+	clusters, problems := BuildChecked("", []File{{Name: "k.yaml", Data: []byte(setup.manifest(t))}}, nil, render)
 	if len(clusters) != 1 {
 		t.Errorf("got %d clusters, want 1", len(clusters))
 	}

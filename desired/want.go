@@ -11,14 +11,13 @@ import (
 // WithTopology returns the cluster with its Topology set. The topology has the resources that kops generated (rendered), plus
 // those that Quorate adds: the DNS records and zone associations that kops creates as a side effect, alarms and scaling
 // policies. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
-// Beside an error it returns the cluster unchanged, so that the caller can still report on it.
 func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	m := c.manifest
 	var resources []topology.Resource
 	for _, resource := range rendered.All() {
-		resource = m.customizeResource(resource)
+		resource = c.customizeResource(resource)
 		if err := checkTagCount(resource); err != nil {
-			return c, err
+			return Cluster{}, err
 		}
 		resources = append(resources, resource)
 	}
@@ -26,7 +25,7 @@ func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 
 	complete, err := topology.New(resources...)
 	if err != nil {
-		return c, fmt.Errorf("add DNS records, alarms and scaling policies to kops's resources: %w", err)
+		return Cluster{}, fmt.Errorf("add DNS records, alarms and scaling policies to kops's resources: %w", err)
 	}
 	c.Topology = complete
 	return c, nil
@@ -51,16 +50,20 @@ func checkTagCount(resource topology.Resource) error {
 
 // customizeResource adds Quorate's own settings to a resource that kops rendered: the chosen AMI to a launch template,
 // and the tags for alarms and scaling to an Auto Scaling group.
-func (m manifest) customizeResource(r topology.Resource) topology.Resource {
+func (c Cluster) customizeResource(r topology.Resource) topology.Resource {
 	switch typed := r.(type) {
 	case topology.LaunchTemplate:
-		typed.Image = cmp.Or(m.images[typed.Name].Image, typed.Image)
+		for _, image := range c.images {
+			if image.Template == typed.Ref() {
+				typed.Image = cmp.Or(image.Image, typed.Image)
+			}
+		}
 		return typed
 	case topology.AutoScalingGroup:
-		for _, g := range m.groups {
-			if m.groupRef(g) == typed.Ref() {
+		for _, g := range c.manifest.groups {
+			if c.manifest.groupRef(g) == typed.Ref() {
 				typed.Tags = withScalingTag(g, typed.Tags)
-				typed.Tags = m.withAlarmsTag(g, typed.Tags)
+				typed.Tags = c.manifest.withAlarmsTag(g, typed.Tags)
 			}
 		}
 		return typed

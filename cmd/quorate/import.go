@@ -30,7 +30,7 @@ type importOptions struct {
 }
 
 func importCommand() *cobra.Command {
-	opts := importOptions{}
+	var opts importOptions
 	cmd := &cobra.Command{
 		Use:     "import CLUSTER --state-store s3://BUCKET/PREFIX",
 		Short:   "Export the manifests of an existing kops cluster",

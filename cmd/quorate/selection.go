@@ -124,17 +124,17 @@ func (s *selection) loadManifests(ctx context.Context) (localManifests, error) {
 		return localManifests{}, err
 	}
 
+	var local localManifests
 	if s.head != nil {
 		book, _ := rules.Read(s.head.Rules) // the command reports the problems
-		local := parseManifests(ctx, s.head.Listing, cmp.Or(book.StateStore, s.store), validator.validate)
-		return local, validator.err
+		local = parseManifests(ctx, s.head.Listing, cmp.Or(book.StateStore, s.store), validator.validate)
+	} else {
+		local, err = readManifests(ctx, resolveStateStore(s.store, s.paths[0]), validator.validate, s.paths...)
+		if err != nil {
+			return localManifests{}, err
+		}
 	}
 
-	store := resolveStateStore(s.store, s.paths[0])
-	local, err := readManifests(ctx, store, validator.validate, s.paths...)
-	if err != nil {
-		return localManifests{}, err
-	}
 	if validator.err != nil {
 		return localManifests{}, validator.err
 	}

@@ -70,11 +70,11 @@ func (r *Renderer) fetchChannel(ctx context.Context, url string) (string, error)
 	name := "channel-" + hashOf(r.config.Region, url)
 	text, err := r.config.Channel(ctx, url)
 	if err != nil {
-		if found := r.cache.load("", name, &text); !found {
+		if found := r.cache.load(anyCluster, name, &text); !found {
 			return "", err
 		}
 	} else {
-		r.cache.save("", name, text)
+		r.cache.save(anyCluster, name, text)
 	}
 
 	r.mu.Lock()

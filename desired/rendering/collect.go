@@ -74,9 +74,9 @@ func (j *job) collectFiles(result *Result, converted terraform.Output) {
 		}
 	}
 
-	if spec := parseObject(result.Files[specFile]); spec != nil && j.request.Store[clusterFile] != "" {
+	if spec := parseObject(result.Files[topology.CompletedSpec]); spec != nil && j.request.Store[clusterFile] != "" {
 		copyStoreMetadata(spec.mapField("metadata"), parseObject(result.Files[clusterFile]).mapField("metadata"))
-		result.Files[specFile] = spec.String()
+		result.Files[topology.CompletedSpec] = spec.String()
 	}
 
 	for _, template := range topology.Of[topology.LaunchTemplate](result.Topology) {

@@ -17,14 +17,11 @@ const (
 	groupsFolder = "instancegroup/"
 	addonsFile   = "clusteraddons/default"
 	sshFolder    = "pki/ssh/public/"
-	specFile     = "cluster-completed.spec"
 )
 
 // placeholderStateStore is KOPS_STATE_STORE for kops. kops reads the manifests from there, and everything else from the
 // configBase.
 const placeholderStateStore = "s3://" + placeholder
-
-const clusterLabel = "kops.k8s.io/cluster"
 
 // documents are the manifests of one cluster, ready for `kops create -f`.
 type documents struct {
@@ -86,7 +83,7 @@ func parseDocuments(request Request) (documents, error) {
 
 	for _, doc := range slices.Concat(docs.groups, docs.others) {
 		if doc.isKops() {
-			doc.mapField("metadata").mapField("labels")[clusterLabel] = docs.cluster.name()
+			doc.mapField("metadata").mapField("labels")[kopsspec.ClusterLabel] = docs.cluster.name()
 		}
 	}
 	return docs, nil

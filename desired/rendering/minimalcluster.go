@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"golang.org/x/mod/semver"
+
+	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 const minimalImage = placeholder
@@ -69,7 +71,7 @@ func (j *job) minimalDocuments(problems []Problem) documents {
 	}
 
 	for _, group := range docs.groups {
-		group.mapField("metadata").mapField("labels")[clusterLabel] = docs.cluster.name()
+		group.mapField("metadata").mapField("labels")[kopsspec.ClusterLabel] = docs.cluster.name()
 	}
 	return docs
 }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 // manifestFiles returns the manifests to write to the state store, by path. A manifest keeps the metadata of its stored version,
@@ -110,9 +112,9 @@ func mergeStoredMetadata(wanted, stored object, sameSpec bool) object {
 	}
 
 	oldLabels, _ := old["labels"].(map[string]any)
-	storedWithoutLabel := oldLabels[clusterLabel] == nil && wanted["kind"] != "Cluster"
+	storedWithoutLabel := oldLabels[kopsspec.ClusterLabel] == nil && wanted["kind"] != "Cluster"
 	if labels, has := metadata["labels"].(map[string]any); has && storedWithoutLabel {
-		delete(labels, clusterLabel)
+		delete(labels, kopsspec.ClusterLabel)
 		if len(labels) == 0 {
 			delete(metadata, "labels")
 		}

@@ -54,7 +54,7 @@ func TestTypoRejectedByKopsIsReportedWithLineAndRemedy(t *testing.T) {
 			}
 		}
 		files := []desired.File{{Name: "cluster.yaml", Data: examples.HA}, {Name: "batch.yaml", Data: []byte(group)}}
-		_, problems := desired.BuildWithStore("", files, NewValidator(t.Context(), kops, true, func(err error) { t.Error(err) }))
+		_, problems := desired.BuildChecked("", files, nil, NewValidator(t.Context(), kops, true, func(err error) { t.Error(err) }))
 		if len(problems) != 1 || problems[0].File != "batch.yaml" || problems[0].Line != 5 || !strings.Contains(problems[0].Message, remedy) {
 			t.Errorf("%s: problems = %v, want one at batch.yaml:5 with %q", line, problems, remedy)
 		}

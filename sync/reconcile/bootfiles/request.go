@@ -92,7 +92,7 @@ func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image 
 		}
 	}
 
-	for _, pinned := range c.PinnedImages() {
+	for _, pinned := range c.ResolvedImages() {
 		if image, exists := findImage(state, pinned.Image); exists {
 			images[pinned.Name] = image
 		} else if pinned.AMI != "" && images[pinned.Name].ID == "" {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/topology"
@@ -15,7 +16,8 @@ import (
 // Key returns a hash of a cluster's desired state, as 16 hexadecimal digits. It covers the manifests, and two inputs that change
 // without a commit: the keys and secrets in the state store, and the images under quorate.dev/follow-image.
 func Key(c desired.Cluster) string {
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.SpecDigest+" "+c.SecretsDigest+c.FollowedImages)))
+	inputs := append([]string{c.SpecDigest, c.SecretsDigest}, c.FollowedAMIs()...)
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(inputs, " "))))
 }
 
 // Applied is the record of the last manifests that were allowed to proceed. Without it, every difference counts as drift: a
@@ -60,7 +62,7 @@ func listHeldGroups(c desired.Cluster) (groups []topology.Ref) {
 
 func pinnedAMIs(c desired.Cluster) map[topology.Ref]string {
 	amis := map[topology.Ref]string{}
-	for _, image := range c.PinnedImages() {
+	for _, image := range c.ResolvedImages() {
 		amis[image.Template] = image.AMI
 	}
 	return amis

@@ -63,10 +63,10 @@ type Images []Image
 
 // Pinned returns each group's AMI with the name to put in its launch template. That name must match the one that the observation of
 // AWS reports for the template, or the plan would show a difference.
-func (images Images) Pinned(observed actual.State) []desired.PinnedImage {
-	var pinned []desired.PinnedImage
+func (images Images) Pinned(observed actual.State) []desired.ResolvedImage {
+	var pinned []desired.ResolvedImage
 	for _, image := range images {
-		pinned = append(pinned, desired.PinnedImage{
+		pinned = append(pinned, desired.ResolvedImage{
 			ImageRequest: image.ImageRequest,
 			AMI:          image.Pin.AMI,
 			Image:        image.nameOf(image.Pin.AMI, observed),

@@ -32,7 +32,7 @@ func loadInventory(
 		inventory = append(inventory, topology.StoreFile{Path: file.path}.Ref().String())
 	}
 
-	clusters, _ := desired.BuildWithStore(cluster.StateStore(), files, nil)
+	clusters, _ := desired.BuildChecked(cluster.StateStore(), files, nil, nil)
 	if len(clusters) != 1 {
 		return nil, nil // without proof of ownership, nothing is deleted
 	}

@@ -1,6 +1,7 @@
 package planning
 
 import (
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -109,7 +110,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 		Paused:         p.Pause(),
 		OutageSince:    p.Restore.Log.Etcd.OutageSince,
 		Digest:         manifests.SpecDigest,
-		UntaggedDigest: manifests.UntaggedDigest + p.Cluster.FollowedImages,
+		UntaggedDigest: strings.Join(append([]string{manifests.UntaggedDigest}, p.Cluster.FollowedAMIs()...), " "),
 		Confirmations:  manifests.Confirmations(),
 		Approved:       p.Accepted.Rolling,
 		Stopped:        p.Stopped(),
