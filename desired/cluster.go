@@ -1,9 +1,13 @@
 package desired
 
 import (
+	"encoding/json"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -149,4 +153,85 @@ func (c Cluster) Balancer() Balancer {
 		Classic:       classic,
 		TerminatesTLS: lb.SSLCertificate != "" && !classic,
 	}
+}
+
+// Documents returns the manifests as input for kops, one JSON text per document, with the values that kops would read from the
+// files. docs/adr/manifest-parsing.md lists the edits. One is that spec.kubernetesVersion is replaced by
+// c.KubernetesVersion, which may be an intermediate version of an upgrade.
+func (c Cluster) Documents() []string {
+	spec := maps.Clone(c.manifest.Raw)
+	if spec == nil {
+		spec = map[string]any{}
+	}
+	spec["kubernetesVersion"] = c.KubernetesVersion
+
+	texts := []string{marshalDocument("Cluster", c.manifest.Source, c.manifest.Metadata, spec)}
+	for _, group := range c.manifest.groups {
+		texts = append(texts, marshalDocument("InstanceGroup", group.Source, group.Metadata, group.Raw))
+	}
+	for _, key := range c.manifest.sshKeys {
+		texts = append(texts, marshalDocument("SSHCredential", key.Source, key.Metadata, key.Spec))
+	}
+	for _, addon := range c.manifest.addons {
+		texts = append(texts, mustMarshalJSON(addon.Raw))
+	}
+	return texts
+}
+
+// Addons describes each Kubernetes object among the manifests, which kops installs in the cluster, as in "ServiceAccount
+// kube-system/ca (addons.yaml:1)".
+func (c Cluster) Addons() (names []string) {
+	for _, addon := range c.manifest.addons {
+		at := addon.Source.At("")
+		name := strings.TrimPrefix(addon.Namespace+"/"+addon.Name, "/")
+		names = append(names, fmt.Sprintf("%.60s %.320s (%s:%d)", addon.Kind, name, at.File, at.Line))
+	}
+	return names
+}
+
+// marshalDocument returns a kops document as JSON, which is also valid YAML. It omits Quorate's annotations, so that changing
+// only those does not run kops again.
+func marshalDocument(kind string, source kopsspec.Source, metadata kopsspec.Metadata, spec any) string {
+	metadata.Annotations = maps.Clone(metadata.Annotations)
+	maps.DeleteFunc(metadata.Annotations, func(name, _ string) bool { return strings.HasPrefix(name, annotationPrefix) })
+	if len(metadata.Annotations) == 0 {
+		metadata.Annotations = nil
+	}
+
+	fields := source.OtherMetadata()
+	fields["name"] = metadata.Name
+	fields["labels"] = metadata.Labels
+	fields["annotations"] = metadata.Annotations
+	return mustMarshalJSON(map[string]any{
+		"apiVersion": "kops.k8s.io/v1alpha2",
+		"kind":       kind,
+		"metadata":   fields,
+		"spec":       spec,
+	})
+}
+
+func mustMarshalJSON(document any) string {
+	text, err := json.Marshal(document)
+	if err != nil {
+		panic("a decoded document is plain data: " + err.Error())
+	}
+	return string(text)
+}
+
+// Annotations returns the quorate.dev annotations by instance group name. Those of the Cluster document have the key "".
+func (c Cluster) Annotations() map[string]map[string]string {
+	all := map[string]map[string]string{}
+	add := func(group string, metadata kopsspec.Metadata) {
+		own := maps.Clone(metadata.Annotations)
+		maps.DeleteFunc(own, func(name, _ string) bool { return !strings.HasPrefix(name, annotationPrefix) })
+		if len(own) > 0 {
+			all[group] = own
+		}
+	}
+
+	add("", c.manifest.Metadata)
+	for _, g := range c.manifest.groups {
+		add(g.Name(), g.Metadata)
+	}
+	return all
 }

@@ -1,90 +1,287 @@
 package desired
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// The limits of AWS for tags (Tagging AWS Resources User Guide, "Tag naming limits and requirements").
-const (
-	maxTags = 50
-	// maxTagKey and maxTagValue count characters.
-	maxTagKey   = 128
-	maxTagValue = 256
-	// awsTagPrefix is reserved for AWS, in any combination of upper and lower case.
-	awsTagPrefix = "aws:"
+// arnParts are the parts of arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE that the rules check.
+type arnParts struct{ partition, service, region, resource string }
+
+// splitARN returns the parts of an ARN. For any other text they are empty, and match no [arnType].
+func splitARN(text string) arnParts {
+	const partCount = 6
+
+	parts := strings.SplitN(text, ":", partCount)
+	if len(parts) != partCount || parts[0] != "arn" {
+		return arnParts{}
+	}
+	return arnParts{partition: parts[1], service: parts[2], region: parts[3], resource: parts[5]}
+}
+
+// An arnType describes the ARNs of one type of AWS resource.
+type arnType struct {
+	description    string
+	service        string
+	resourcePrefix string // the start of the ARN's resource part
+	regional       bool   // false for a global service, whose ARNs have no region
+}
+
+var (
+	acmCertificate = arnType{description: "ACM certificate", service: "acm", resourcePrefix: "certificate/", regional: true}
+	iamCertificate = arnType{description: "IAM certificate", service: "iam", resourcePrefix: "server-certificate/"}
+	kmsKey         = arnType{description: "KMS key", service: "kms", resourcePrefix: "key/", regional: true}
+	kmsAlias       = arnType{description: "KMS alias", service: "kms", resourcePrefix: "alias/", regional: true}
+	targetGroup    = arnType{description: "target group", service: "elasticloadbalancing", resourcePrefix: "targetgroup/", regional: true}
+	iamPolicy      = arnType{description: "IAM policy", service: "iam", resourcePrefix: "policy/"}
+	iamProfile     = arnType{description: "instance profile", service: "iam", resourcePrefix: "instance-profile/"}
 )
 
-// kopsTagKey matches the keys of the tags that kops sets and depends on. kops itself only rejects them on instance groups.
-var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/cluster/|k8s\.io/role/|kops\.k8s\.io/)`)
-
-// controlCharacter matches what Auto Scaling's API model refuses in a tag (TagKey, TagValue), and a manifest can contain.
-var controlCharacter = regexp.MustCompile(`[\x00-\x08\x0b\x0c\x0e-\x1f]`)
-
-// tagRule rejects kops's own tags on the Cluster. [Cluster.WithTopology] checks the number of tags, because that includes the tags
-// that kops adds.
-func tagRule(m manifest, r *report) {
-	for key := range m.Spec.CloudLabels {
-		if kopsTagKey.MatchString(key) {
-			r.errorf(m.Source, kopsspec.JoinYAMLPath("spec.cloudLabels", key),
-				"kops writes the tag %s itself; remove it from cloudLabels", key)
-		}
+// example returns a sample ARN of this type in the cluster's partition and region, for error messages.
+func (a arnType) example(m manifest) string {
+	region := ""
+	if a.regional {
+		region = m.region
 	}
+	return fmt.Sprintf("arn:%s:%s:%s:ACCOUNT:%s…", m.partition(), a.service, region, a.resourcePrefix)
 }
 
-// tagLimitsRule rejects the tags that AWS would refuse, or drop, halfway through a change. No group can have such a tag, so no
-// cluster runs with it. [Cluster.CheckTags] finds the tags that only some readers refuse.
-func tagLimitsRule(m manifest, r *report) {
-	checkTagLimits(m.Source, m.Spec.CloudLabels, r)
+// matches reports whether an ARN names a resource of this type.
+func (a arnType) matches(arn arnParts) bool {
+	if arn.service != a.service {
+		return false
+	}
+	name, hasPrefix := strings.CutPrefix(arn.resource, a.resourcePrefix)
+	return hasPrefix && name != ""
+}
+
+// checkARN reports a value that is not an ARN of one of the given types, or that the cluster cannot use. No resource can be
+// used across partitions, and a regional resource only in its own region. An empty value is accepted.
+func checkARN(r *report, m manifest, source kopsspec.Source, path, text string, types ...arnType) {
+	if text == "" {
+		return
+	}
+
+	arn := splitARN(text)
+	i := slices.IndexFunc(types, func(a arnType) bool { return a.matches(arn) })
+	if i < 0 {
+		r.errorf(source, path, "%q is not a valid %s ARN; write one such as %s", text, types[0].description, types[0].example(m))
+		return
+	}
+
+	if m.partition() == topology.TestPartition {
+		return // the cluster's region is made up, so there is nothing to compare with
+	}
+
+	matched := types[i]
+	isInOtherRegion := matched.regional && arn.region != m.region
+	if arn.partition == m.partition() && !isInOtherRegion {
+		return
+	}
+
+	place := arn.partition
+	if arn.region != "" {
+		place = arn.region + " of " + arn.partition
+	}
+	r.errorf(source, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s",
+		matched.description, place, m.region, m.partition(), matched.example(m))
+}
+
+// arnRule checks the ARNs of certificates, IAM policies, instance profiles and target groups.
+func arnRule(m manifest, r *report) {
+	if lb := m.Spec.API.LoadBalancer; lb != nil {
+		checkARN(r, m, m.Source, "spec.api.loadBalancer.sslCertificate", lb.SSLCertificate, acmCertificate, iamCertificate)
+	}
+	checkARN(r, m, m.Source, "spec.iam.permissionsBoundary", m.Spec.IAM.PermissionsBoundary, iamPolicy)
+
+	policies := map[string][]string{}
+	for role, arns := range m.Spec.ExternalPolicies {
+		policies[kopsspec.JoinYAMLPath("spec.externalPolicies", role)] = arns
+	}
+	for i, permission := range m.Spec.IAM.ServiceAccountExternalPermissions {
+		policies[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.policyARNs"] = permission.AWS.PolicyARNs
+	}
+	for path, arns := range policies {
+		for i, arn := range arns {
+			checkARN(r, m, m.Source, itemPath(path, i), arn, iamPolicy)
+		}
+	}
+
 	for _, group := range m.groups {
-		checkTagLimits(group.Source, group.Spec.CloudLabels, r)
-	}
-}
-
-func checkTagLimits(source kopsspec.Source, tags map[string]string, r *report) {
-	for key, value := range tags {
-		path := kopsspec.JoinYAMLPath("spec.cloudLabels", key)
-		if key == "" {
-			r.errorf(source, path, "the key is empty, which AWS does not allow; give the tag a key")
-		}
-		if found := controlCharacter.FindString(key + value); found != "" {
-			r.errorf(source, path, "Auto Scaling does not allow the control character %q in a tag; remove it", found)
-		}
-		if strings.HasPrefix(strings.ToLower(key), awsTagPrefix) {
-			r.errorf(source, path, "AWS reserves the tags that begin with %s; choose another key", awsTagPrefix)
-		}
-		if length := utf8.RuneCountInString(key); length > maxTagKey {
-			r.errorf(source, path, "the key has %d characters, and AWS allows %d; shorten it", length, maxTagKey)
-		}
-		if length := utf8.RuneCountInString(value); length > maxTagValue {
-			r.errorf(source, path, "the value has %d characters, and AWS allows %d; shorten it", length, maxTagValue)
+		checkARN(r, m, group.Source, "spec.iam.profile", group.Spec.IAM.Profile, iamProfile)
+		for i, lb := range group.Spec.ExternalLoadBalancers {
+			checkARN(r, m, group.Source, itemPath("spec.externalLoadBalancers", i)+".targetGroupArn", lb.TargetGroupARN, targetGroup)
 		}
 	}
 }
 
-// labelTagRule rejects the keys of node labels and taints that Kubernetes allows, but that are too long for the tags which kops makes
-// of them (CloudTagsForInstanceGroup). Their characters are all allowed in a tag.
-func labelTagRule(m manifest, r *report) {
-	for _, group := range m.groups {
-		checkKey := func(path, prefix, key string) {
-			if room := maxTagKey - len(prefix); len(key) > room && labelKey.MatchString(key) {
-				r.errorf(group.Source, path, "the key has %d characters, and the tag that kops makes of it has room for %d; shorten it",
-					len(key), room)
+// kmsKeyID matches a bare KMS key ID, which AWS resolves in the cluster's region. IDs of multi-Region keys start with mrk-.
+var kmsKeyID = regexp.MustCompile(`^(mrk-[0-9a-f]{32}|[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})$`)
+
+// kmsKeyRule checks the KMS keys of volumes. EC2 accepts a volume with a key that does not exist, and deletes it later.
+func kmsKeyRule(m manifest, r *report) {
+	check := func(source kopsspec.Source, path, key string) {
+		if !kmsKeyID.MatchString(key) && !strings.HasPrefix(key, "alias/") {
+			checkARN(r, m, source, path, key, kmsKey, kmsAlias)
+		}
+	}
+
+	for i, etcd := range m.Spec.EtcdClusters {
+		for j, member := range etcd.Members {
+			check(m.Source, memberPath(i, j, "kmsKeyId"), member.KMSKeyID)
+			if member.KMSKeyID != "" && !member.EncryptedVolume {
+				r.errorf(m.Source, memberPath(i, j, "kmsKeyId"), "the key is used only on an encrypted volume; set encryptedVolume: true")
 			}
 		}
+	}
 
-		for key := range group.Spec.NodeLabels {
-			checkKey(kopsspec.JoinYAMLPath("spec.nodeLabels", key), topology.TagLabelPrefix, key)
+	for _, group := range m.groups {
+		check(group.Source, "spec.rootVolumeEncryptionKey", group.Spec.RootVolumeEncryptionKey)
+		for i, volume := range group.Spec.Volumes {
+			check(group.Source, itemPath("spec.volumes", i)+".key", volume.Key)
 		}
-		for i, taint := range group.Spec.Taints {
-			label, _, _ := strings.Cut(taint, ":")
-			key, _, _ := strings.Cut(label, "=")
-			checkKey(itemPath("spec.taints", i), topology.TagTaintPrefix, key)
+	}
+}
+
+// ebsLimits are AWS's limits by volume type (Amazon EBS User Guide, "Amazon EBS volume types", as of September 2025). A limit
+// is zero if the type has no such setting. Some regions have lower limits, which only show when the volume is created.
+// baselineIOPS is what a volume gets regardless of its size.
+var ebsLimits = map[string]struct {
+	minGiB, maxGiB                    int
+	baselineIOPS, maxIOPS, iopsPerGiB int
+	maxThroughput                     int
+}{
+	"gp2":      {minGiB: 1, maxGiB: 16384},
+	"gp3":      {minGiB: 1, maxGiB: 65536, baselineIOPS: 3000, maxIOPS: 80000, iopsPerGiB: 500, maxThroughput: 2000},
+	"io1":      {minGiB: 4, maxGiB: 16384, maxIOPS: 64000, iopsPerGiB: 50},
+	"io2":      {minGiB: 4, maxGiB: 65536, maxIOPS: 256000, iopsPerGiB: 1000},
+	"standard": {minGiB: 1, maxGiB: 1024},
+}
+
+// The size limits of st1 and sc1 volumes.
+const (
+	minHardDiskGiB = 125
+	maxHardDiskGiB = 16384
+)
+
+// iopsPerThroughput is how many IOPS a gp3 volume needs for each MiB/s.
+const iopsPerThroughput = 4
+
+// A disk is an EBS volume as a manifest specifies it. Zero values stand for the defaults of kops and AWS, except for the size.
+type disk struct {
+	volumeType string
+	sizeGiB    int
+	iops       int
+	throughput int // in MiB/s
+}
+
+const invalidSizeFormat = "%d GiB is not a valid size for a %s volume; use %d to %d"
+
+// checkDisk reports a volume type, size, IOPS or throughput that EBS does not support.
+func checkDisk(r *report, source kopsspec.Source, path string, volume disk) {
+	volumeType := cmp.Or(volume.volumeType, "gp3")
+	limit, known := ebsLimits[volumeType]
+	if !known {
+		r.errorf(source, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
+		return
+	}
+
+	allowedIOPS := min(limit.maxIOPS, max(limit.iopsPerGiB*volume.sizeGiB, limit.baselineIOPS))
+	allowedThroughput := min(limit.maxThroughput, max(volume.iops, limit.baselineIOPS)/iopsPerThroughput)
+
+	switch {
+	case volume.sizeGiB < limit.minGiB || volume.sizeGiB > limit.maxGiB:
+		r.errorf(source, path, invalidSizeFormat, volume.sizeGiB, volumeType, limit.minGiB, limit.maxGiB)
+	case limit.maxIOPS > 0 && volume.iops > allowedIOPS:
+		r.errorf(source, path,
+			"a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total",
+			volumeType, volume.sizeGiB, volume.iops, limit.iopsPerGiB, limit.maxIOPS)
+	case limit.maxThroughput > 0 && volume.throughput > allowedThroughput:
+		r.errorf(source, path,
+			"%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput",
+			volume.throughput, iopsPerThroughput*volume.throughput, volumeType, limit.maxThroughput)
+	}
+}
+
+// kops's default sizes of etcd volumes and root volumes.
+const (
+	defaultEtcdVolumeGiB = 20
+	defaultRootVolumeGiB = 64
+)
+
+// diskRule checks etcd volumes, root volumes and additional volumes against the limits of EBS.
+func diskRule(m manifest, r *report) {
+	for i, etcd := range m.Spec.EtcdClusters {
+		for j, member := range etcd.Members {
+			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), disk{
+				volumeType: member.VolumeType,
+				sizeGiB:    cmp.Or(member.VolumeSize, defaultEtcdVolumeGiB),
+				iops:       member.VolumeIOPS,
+				throughput: member.VolumeThroughput,
+			})
+		}
+	}
+
+	for _, group := range m.groups {
+		checkDisk(r, group.Source, "spec.rootVolumeType", disk{
+			volumeType: group.Spec.RootVolumeType,
+			sizeGiB:    cmp.Or(group.Spec.RootVolumeSize, defaultRootVolumeGiB),
+			iops:       group.Spec.RootVolumeIOPS,
+			throughput: group.Spec.RootVolumeThroughput,
+		})
+		for i, volume := range group.Spec.Volumes {
+			checkAdditionalVolume(r, group.Source, itemPath("spec.volumes", i)+".type", volume)
+		}
+	}
+}
+
+// checkAdditionalVolume is like [checkDisk], but also accepts the HDD types, which only additional volumes may have.
+func checkAdditionalVolume(r *report, source kopsspec.Source, path string, volume kopsspec.Volume) {
+	if volume.Type == "st1" || volume.Type == "sc1" {
+		if volume.Size < minHardDiskGiB || volume.Size > maxHardDiskGiB {
+			r.errorf(source, path, invalidSizeFormat, volume.Size, volume.Type, minHardDiskGiB, maxHardDiskGiB)
+		}
+		return
+	}
+
+	checkDisk(r, source, path, disk{
+		volumeType: volume.Type,
+		sizeGiB:    volume.Size,
+		iops:       volume.IOPS,
+		throughput: volume.Throughput,
+	})
+}
+
+// deviceName matches the device names that EC2 accepts for an additional volume (Amazon EC2 User Guide, "Device names for
+// volumes"). The API reference of BlockDeviceMapping also allows them without /dev/.
+var deviceName = regexp.MustCompile(`^(/dev/)?(sd[a-z]([1-9]|1[0-5])?|xvd[a-z][a-z]?|hd[a-z]([1-9]|1[0-5])?)$`)
+
+// rootDevices are the device names that AMIs use for the root volume.
+var rootDevices = []string{"/dev/xvda", "/dev/sda", "/dev/sda1"}
+
+// deviceRule checks that each additional volume has a valid device name that is not already in use.
+func deviceRule(m manifest, r *report) {
+	for _, group := range m.groups {
+		taken := slices.Clone(rootDevices)
+		for i, volume := range group.Spec.Volumes {
+			device := "/dev/" + strings.TrimPrefix(volume.Device, "/dev/")
+			path := itemPath("spec.volumes", i) + ".device"
+			switch {
+			case !deviceName.MatchString(volume.Device):
+				r.errorf(group.Source, path,
+					"%q is not a valid device name for an EBS volume; write one such as /dev/xvdd or /dev/sdf",
+					volume.Device)
+			case slices.Contains(taken, device):
+				r.errorf(group.Source, path, "%s is already used by the root volume or another volume; choose another device", volume.Device)
+			}
+			taken = append(taken, device)
 		}
 	}
 }

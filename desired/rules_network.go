@@ -168,3 +168,9 @@ func accessRule(m manifest, r *report) {
 		}
 	}
 }
+
+// parseCIDR returns an invalid prefix if text is not a CIDR. kops reports such values.
+func parseCIDR(text string) netip.Prefix {
+	p, _ := netip.ParsePrefix(text)
+	return p
+}

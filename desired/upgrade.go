@@ -3,10 +3,13 @@ package desired
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -73,7 +76,24 @@ func (c Cluster) Channel() string {
 	return name
 }
 
-// VersionProblem returns an error at the cluster's spec.kubernetesVersion.
-func (c Cluster) VersionProblem(message string) Problem {
-	return c.manifest.Source.Problem(Error, "spec.kubernetesVersion", message)
+// ChooseKopsVersion returns the kops version to run, given the one that last wrote the state store. That is the newer of stored
+// and quorate.dev/kops-version, because kops cannot downgrade; it is empty if both are. The error is a
+// [*kopsbin.UnsupportedError] if the version is untested and the manifest does not name it.
+func (c Cluster) ChooseKopsVersion(stored string) (string, error) {
+	version := rendering.NewerVersion(strings.TrimSpace(stored), c.Policy.KopsVersion)
+	if kopsbin.IsUntested(version) && version != c.Policy.KopsVersion {
+		return "", &kopsbin.UnsupportedError{Version: version}
+	}
+	return version, nil
+}
+
+const kopsVersion = "kops-version"
+
+var kopsVersionSyntax = regexp.MustCompile(`^1\.\d+\.\d+$`)
+
+func validateKopsVersion(_ manifest, value string) string {
+	if kopsVersionSyntax.MatchString(value) {
+		return ""
+	}
+	return strconv.Quote(value) + " is not a kops version; write one such as 1.36.2"
 }

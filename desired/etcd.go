@@ -3,6 +3,7 @@ package desired
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -141,6 +142,135 @@ func validateDefragSchedule(_ manifest, value string) string {
 	}
 	if schedule.Next(scheduleProbeTime).IsZero() {
 		return strconv.Quote(value) + " matches no date; " + remedy
+	}
+	return ""
+}
+
+const replaceVolume = "replace-volume"
+
+var volumeID = regexp.MustCompile(`^vol-[0-9a-f]+$`)
+
+// validateVolumeIDs accepts only IDs, not names. The new volume gets the name of the old one, and would be replaced again.
+func validateVolumeIDs(_ manifest, value string) string {
+	ids := splitList(value)
+	hasInvalidID := slices.ContainsFunc(ids, func(id string) bool { return !volumeID.MatchString(id) })
+	if len(ids) > 0 && !hasInvalidID {
+		return ""
+	}
+	return strconv.Quote(value) + " is not a list of volume IDs such as vol-0a1b2c3d; " +
+		"copy the ID from quorate check, or remove the annotation"
+}
+
+// verifyBackups is the annotation that says how often the service tests that the newest etcd backups can be restored.
+const verifyBackups = "verify-backups"
+
+const (
+	// defaultVerifyInterval applies if the annotation's value is "true".
+	defaultVerifyInterval = 6 * time.Hour
+	// minVerifyInterval is how often etcd-manager takes a backup by default.
+	minVerifyInterval = 15 * time.Minute
+)
+
+// parseVerifyInterval returns how often to test the etcd backups, given the value of quorate.dev/verify-backups. It returns zero
+// (never) for "false", and for a value that is not valid.
+func parseVerifyInterval(value string) time.Duration {
+	if value == "true" {
+		return defaultVerifyInterval
+	}
+
+	interval, err := time.ParseDuration(value)
+	if err != nil {
+		return 0
+	}
+	if interval < minVerifyInterval {
+		return 0
+	}
+	return interval
+}
+
+func validateVerifyInterval(_ manifest, value string) string {
+	if value == "false" || parseVerifyInterval(value) > 0 {
+		return ""
+	}
+	return strconv.Quote(value) + ` is not valid; write "true", "false", or an interval of at least 15 minutes, such as "1h"`
+}
+
+const restoreAnnotation = "restore"
+
+// A RestoreRequest is the parsed value of quorate.dev/restore: a backup of etcd main or a time, then optional words such as
+// events=BACKUP. The zero value requests no restore.
+type RestoreRequest struct {
+	// Text is the annotation's value, with white space normalized to single spaces.
+	Text string
+	// Time is the given time, or when the given backup was taken.
+	Time time.Time
+	// Backups has the explicitly named backup of each etcd cluster.
+	Backups map[string]string
+	// Repeat repeats the restore even if the same request was already carried out. The command quorate restore sets it.
+	Repeat bool
+}
+
+// ParseRestore parses a value of quorate.dev/restore for this cluster. The error says what to write instead.
+func (c Cluster) ParseRestore(value string) (RestoreRequest, error) {
+	return c.manifest.parseRestore(value)
+}
+
+func (m manifest) parseRestore(value string) (RestoreRequest, error) {
+	words := strings.Fields(value)
+	if len(words) == 0 {
+		return RestoreRequest{}, invalidRestorePoint(value)
+	}
+
+	request := RestoreRequest{Text: strings.Join(words, " "), Backups: map[string]string{}}
+	if takenAt, isBackup := parseBackupTime(words[0]); isBackup {
+		request.Time = takenAt
+		request.Backups["main"] = words[0]
+	} else {
+		at, err := time.Parse(time.RFC3339, words[0])
+		if err != nil {
+			return RestoreRequest{}, invalidRestorePoint(value)
+		}
+		request.Time = at
+	}
+
+	for _, word := range words[1:] {
+		etcdCluster, backup, _ := strings.Cut(word, "=")
+		_, isBackup := parseBackupTime(backup)
+		if !m.hasEtcd(etcdCluster) || !isBackup || etcdCluster == "main" {
+			return RestoreRequest{}, fmt.Errorf("%q does not name a backup of another etcd cluster; "+
+				"after the backup or the time, you can write events=BACKUP", word)
+		}
+		request.Backups[etcdCluster] = backup
+	}
+	return request, nil
+}
+
+func invalidRestorePoint(value string) error {
+	return fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, "+
+		"or write a time with its zone, such as 2026-11-21T22:00:00Z", value)
+}
+
+// parseBackupTime returns the time in the name of an etcd-manager backup, such as 2026-11-21T22:00:00Z-000042. It reports false
+// if name does not have that form.
+func parseBackupTime(name string) (time.Time, bool) {
+	stamp, sequence, _ := strings.Cut(name, "Z-")
+	if _, err := strconv.ParseUint(sequence, 10, 64); err != nil {
+		return time.Time{}, false
+	}
+
+	takenAt, err := time.Parse(time.RFC3339, stamp+"Z")
+	if err != nil {
+		return time.Time{}, false
+	}
+	return takenAt, true
+}
+
+func validateRestore(m manifest, value string) string {
+	if _, err := m.parseRestore(value); err != nil {
+		return err.Error()
+	}
+	if m.annotationValue("deletion") != "" {
+		return "a cluster that is being deleted cannot be restored; remove this annotation or quorate.dev/deletion"
 	}
 	return ""
 }
