@@ -1,13 +1,26 @@
 package rendering
 
 import (
+	"cmp"
 	"context"
+	"crypto/ed25519"
+	"crypto/sha256"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Keys runs kops to generate the keysets and secrets in request.Generate, and returns their content by path. They are never
@@ -119,4 +132,217 @@ func (j *job) runKeypairCommand(ctx context.Context, verb, name, document string
 		return "", fmt.Errorf("%s a key pair of %s: %w", verb, name, err)
 	}
 	return proxy.writtenFiles()[keysetPath(name)], nil
+}
+
+// A keyset is kops's document of kind Keyset, in v1alpha2.
+type keyset struct {
+	APIVersion string `json:"apiVersion"`
+	Kind       string `json:"kind"`
+	Metadata   struct {
+		Name string `json:"name"`
+	} `json:"metadata"`
+	Spec struct {
+		Type      string    `json:"type"`
+		PrimaryID string    `json:"primaryId"`
+		Keys      []keypair `json:"keys"`
+	} `json:"spec"`
+}
+
+type keypair struct {
+	ID         string `json:"id"`
+	Distrusted string `json:"distrustTimestamp,omitempty"`
+	Public     []byte `json:"publicMaterial"`
+	Private    []byte `json:"privateMaterial,omitempty"`
+}
+
+// parseKeyset reports whether a document is a keyset with at least one key pair. It drops the parser's error, which may quote a key.
+func parseKeyset(document string) (keyset, bool) {
+	var parsed keyset
+	if err := yaml.Unmarshal([]byte(document), &parsed); err != nil {
+		return keyset{}, false
+	}
+	if len(parsed.Spec.Keys) == 0 {
+		return keyset{}, false
+	}
+	return parsed, true
+}
+
+// hasStagedKey reports whether a key pair has been added and not promoted. kops would add another one each time.
+func (k keyset) hasStagedKey() bool {
+	if k.Spec.PrimaryID == "" {
+		return false
+	}
+	return slices.ContainsFunc(k.Spec.Keys, func(key keypair) bool {
+		canSign := key.Distrusted == "" && len(key.Private) > 0
+		return canSign && isLaterID(key.ID, k.Spec.PrimaryID)
+	})
+}
+
+// isLaterID compares two IDs of key pairs, which are decimal numbers of any length.
+func isLaterID(id, than string) bool {
+	if len(id) != len(than) {
+		return len(id) > len(than)
+	}
+	return id > than
+}
+
+const serviceAccountKeyset = "service-account"
+
+func keysetPath(name string) string { return "pki/private/" + name + "/keyset.yaml" }
+
+// placeholderKey replaces every private key. kops requires a key, but puts only certificates in its output, and does not check
+// that they match it. The key is constant, so that the output can be cached. No certificate is issued for it.
+var placeholderKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+
+// formatKeyset returns a Keyset document as JSON, with placeholderKey as the private key of each key pair.
+func formatKeyset(name, primary string, keys []keypair) (string, error) {
+	der, err := x509.MarshalPKCS8PrivateKey(placeholderKey)
+	if err != nil {
+		return "", fmt.Errorf("encode the placeholder key: %w", err)
+	}
+
+	document := keyset{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset"}
+	document.Metadata.Name = name
+	document.Spec.Type = "Keypair"
+	document.Spec.PrimaryID = primary
+	for _, key := range keys {
+		key.Private = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+		document.Spec.Keys = append(document.Spec.Keys, key)
+	}
+
+	text, err := json.Marshal(document)
+	if err != nil {
+		return "", fmt.Errorf("encode the keyset %s: %w", name, err)
+	}
+	return string(text), nil
+}
+
+// formatSecret returns data in the format of kops's secret store.
+func formatSecret(data string) string {
+	text, _ := json.Marshal(struct{ Data []byte }{Data: []byte(data)}) // it cannot fail
+	return string(text)
+}
+
+// newCertificate wraps a public key in a PEM certificate that kops accepts as a CA certificate.
+func newCertificate(name string, publicKey any) ([]byte, error) {
+	template := &x509.Certificate{
+		SerialNumber:          big.NewInt(1),
+		Subject:               pkix.Name{CommonName: name},
+		NotBefore:             time.Unix(0, 0),
+		NotAfter:              time.Unix(0, 0),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}
+	der, err := x509.CreateCertificate(nil, template, template, publicKey, placeholderKey)
+	if err != nil {
+		return nil, fmt.Errorf("create a certificate for %s: %w", name, err)
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
+}
+
+// placeholderKeyset returns a substitute for a keyset that does not exist yet, which kops would otherwise spend time generating.
+// Its certificate is expired, and its public key is a hash, so that no private key is known for it.
+func placeholderKeyset(name string) (string, error) {
+	publicKey := sha256.Sum256([]byte(name))
+	certificate, err := newCertificate(name, ed25519.PublicKey(publicKey[:]))
+	if err != nil {
+		return "", err
+	}
+	return formatKeyset(name, "1", []keypair{{ID: "1", Public: certificate}})
+}
+
+// publicKeysets returns a Keyset document for each keyset whose certificates are in [Request.Store], by path. Keysets that the
+// store has as files of their own take precedence over the nodeup configuration, which lags behind during a rotation.
+func publicKeysets(store map[string]string) (map[string]string, error) {
+	keysets, err := keysetsInNodeupConfig(store)
+	if err != nil {
+		return nil, err
+	}
+
+	for path, text := range store {
+		name := topology.StoreSecret{Path: path}.Keyset()
+		if name == "" {
+			continue
+		}
+
+		var published keyset
+		if err := yaml.Unmarshal([]byte(text), &published); err != nil {
+			return nil, fmt.Errorf("read the certificates of %s: %w", name, err)
+		}
+		keysets[path], err = formatKeyset(name, published.Spec.PrimaryID, published.Spec.Keys)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return keysets, nil
+}
+
+// keysetsInNodeupConfig builds Keyset documents, by path, from the certificates in a control-plane group's nodeup configuration.
+// The groups have the same certificates except during a rotation, when the last one by name decides.
+func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
+	var config struct {
+		CAs, KeypairIDs map[string]string
+		APIServerConfig struct{ ServiceAccountPublicKeys string }
+	}
+	for _, path := range slices.Sorted(maps.Keys(store)) {
+		if strings.HasPrefix(path, "igconfig/control-plane/") {
+			if err := yaml.Unmarshal([]byte(store[path]), &config); err != nil {
+				return nil, fmt.Errorf("read %s: %w", path, err)
+			}
+		}
+	}
+
+	keysets := map[string]string{}
+	for name, primary := range config.KeypairIDs {
+		bundle := config.CAs[name]
+		if name == serviceAccountKeyset {
+			bundle = cmp.Or(config.APIServerConfig.ServiceAccountPublicKeys, bundle)
+		}
+
+		keys, err := parseBundle(bundle, primary)
+		if err != nil {
+			return nil, fmt.Errorf("read the certificates of %s: %w", name, err)
+		}
+		if len(keys) == 0 {
+			continue
+		}
+
+		keysets[keysetPath(name)], err = formatKeyset(name, primary, keys)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return keysets, nil
+}
+
+// parseBundle converts PEM certificates or public keys to key pairs. Only their order and the primary's ID affect kops's output,
+// so the IDs are consecutive and end at primary. Serial numbers cannot serve as IDs, because an imported certificate can have
+// another ID. It returns nil if primary is not a number.
+func parseBundle(bundle, primary string) ([]keypair, error) {
+	primaryID, isNumber := new(big.Int).SetString(primary, 10)
+	if !isNumber {
+		return nil, nil
+	}
+
+	var keys []keypair
+	for block, rest := pem.Decode([]byte(bundle)); block != nil; block, rest = pem.Decode(rest) {
+		certificate, err := asCertificate(block)
+		if err != nil {
+			return nil, err
+		}
+
+		following := strings.Count(string(rest), "-----BEGIN")
+		id := new(big.Int).Sub(primaryID, big.NewInt(int64(following)))
+		keys = append(keys, keypair{ID: id.String(), Public: certificate})
+	}
+	return keys, nil
+}
+
+// asCertificate returns a PEM block as a certificate. The keys of service accounts are bare public keys, which it wraps in one.
+func asCertificate(block *pem.Block) ([]byte, error) {
+	if publicKey, err := x509.ParsePKIXPublicKey(block.Bytes); err == nil {
+		return newCertificate(serviceAccountKeyset, publicKey)
+	}
+	return pem.EncodeToMemory(block), nil
 }
