@@ -2,6 +2,9 @@ package kopsspec
 
 import (
 	"fmt"
+	"math"
+	"regexp"
+	"time"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -64,4 +67,122 @@ func (v *value) describe() string {
 		return "the number " + truncate(v.text)
 	}
 	return fmt.Sprintf("the text %q", truncate(v.text))
+}
+
+// checkScalar returns v as the schema's scalar type, accepting what kops's own decoder accepts. Otherwise it adds an error that
+// says what was expected, and returns nil.
+func (c *checker) checkScalar(v *value, s *schema, path string) any {
+	got, ok := v.parseScalar(s.scalar)
+	switch {
+	case ok && v.kind == yaml.ScalarNode:
+		return got
+	case s.scalar == "string" && v.plain:
+		c.errorf(v, path, "expected a string, found %s; put it in quotes", v.describe())
+	default:
+		c.errorf(v, path, "expected %s, found %s", describeType(s.scalar), v.describe())
+	}
+	return nil
+}
+
+// parseScalar converts v to the named scalar type, such as "string", "duration" or "int32", and reports whether v is valid for
+// that type.
+func (v *value) parseScalar(typ string) (any, bool) {
+	switch typ {
+	case "text": // like "string", but unquoted numbers and booleans are accepted too
+		return v.text, true
+	case "string":
+		return v.text, v.isString()
+	case "bool":
+		b, isBool := v.scalar.(bool)
+		return b, isBool
+	case "duration":
+		_, err := time.ParseDuration(v.text)
+		return v.text, err == nil && v.isString()
+	case "quantity":
+		return v.scalar, v.isNumber() || quantitySyntax.MatchString(v.text)
+	case "float64":
+		return v.scalar, v.isNumber()
+	case "intOrString":
+		if n, ok := v.parseInt("int32"); ok {
+			return n, true
+		}
+		return v.text, v.isString()
+	}
+	return v.parseInt(typ)
+}
+
+func (v *value) isString() bool {
+	_, ok := v.scalar.(string)
+	return ok
+}
+
+func (v *value) isNumber() bool {
+	switch v.scalar.(type) {
+	case int64, uint64, float64:
+		return true
+	}
+	return false
+}
+
+// integerRanges has the smallest and the largest value of each integer type.
+var integerRanges = map[string]struct{ min, max int64 }{
+	"int":    {min: math.MinInt64, max: math.MaxInt64},
+	"int8":   {min: math.MinInt8, max: math.MaxInt8},
+	"int16":  {min: math.MinInt16, max: math.MaxInt16},
+	"int32":  {min: math.MinInt32, max: math.MaxInt32},
+	"int64":  {min: math.MinInt64, max: math.MaxInt64},
+	"uint8":  {max: math.MaxUint8},
+	"uint16": {max: math.MaxUint16},
+	"uint32": {max: math.MaxUint32},
+}
+
+// parseInt returns v as an int64, and reports whether it is an integer in the range of the named Go type.
+func (v *value) parseInt(typ string) (any, bool) {
+	limits, known := integerRanges[typ]
+	n, isInteger := v.scalar.(int64)
+	if !known || !isInteger {
+		return nil, false
+	}
+	return n, n >= limits.min && n <= limits.max
+}
+
+// quantitySyntax matches a Kubernetes quantity: a decimal number with an optional binary, decimal or exponent suffix.
+var quantitySyntax = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$`)
+
+// describeType returns a phrase for a scalar type, to follow "expected" in an error message.
+func describeType(typ string) string {
+	switch typ {
+	case "string", "text":
+		return "a string"
+	case "bool":
+		return "true or false"
+	case "duration":
+		return "a duration such as 48h20m"
+	case "quantity":
+		return "a quantity such as 100m or 64Mi"
+	case "float64":
+		return "a number"
+	case "intOrString":
+		return "a whole number or a percentage such as 25%"
+	}
+	return "a whole number (" + typ + ")"
+}
+
+// plainValue converts v to Go maps, slices and scalars without a schema.
+func plainValue(v *value) any {
+	switch v.kind {
+	case yaml.MappingNode:
+		object := map[string]any{}
+		for _, f := range v.fields {
+			object[f.key] = plainValue(f.value)
+		}
+		return object
+	case yaml.SequenceNode:
+		list := make([]any, len(v.items))
+		for i, item := range v.items {
+			list[i] = plainValue(item)
+		}
+		return list
+	}
+	return v.scalar
 }
