@@ -1,13 +1,31 @@
 package main
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/status"
 )
 
 func applyCommand() *cobra.Command {
@@ -95,4 +113,274 @@ func addConfirmFlag(cmd *cobra.Command, ids *[]string) {
 func withConfirmations(cluster desired.Cluster, ids []string) desired.Cluster {
 	cluster.Policy.Confirm = slices.Concat(cluster.Policy.Confirm, ids)
 	return cluster
+}
+
+// An applier applies manifests for quorate apply and quorate restore, one cluster at a time, and shows the progress.
+type applier struct {
+	applyOptions
+	cmd     *cobra.Command
+	service *sync.Service
+	log     *logOutput
+	prompt  *prompter
+
+	// audit records the changes to the current cluster.
+	audit *sync.CommandLog
+	// progress is the display of the current call of converge.
+	progress *progress
+	// sawWorkerRemoval is set once a plan has had a worker to remove.
+	sawWorkerRemoval bool
+}
+
+// newApplier returns an applier whose service has no Git repository, reports its plans and steps to the progress display, and
+// logs to standard error.
+func newApplier(cmd *cobra.Command, opts applyOptions, accessConfig access.Config) (*applier, error) {
+	priceTable, err := prices.Bundled()
+	if err != nil {
+		return nil, err
+	}
+
+	a := &applier{
+		applyOptions: opts,
+		cmd:          cmd,
+		log:          &logOutput{w: cmd.ErrOrStderr()},
+		prompt:       newPrompter(cmd),
+	}
+	log, err := cli.NewLoggerTo(cmd, a.log)
+	if err != nil {
+		return nil, err
+	}
+
+	a.service, err = sync.New(sync.Config{
+		Access:  accessConfig,
+		Prices:  priceTable,
+		Version: versionText(),
+		Log:     log,
+		Listeners: sync.Listeners{
+			OnPlan: func(p planning.Planned) { a.progress.startReconcile(len(p.Steps)) },
+			OnStep: func(_ string, outcome apply.Outcome) { a.progress.recordOutcome(outcome) },
+		},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("create the service: %w", err)
+	}
+	return a, nil
+}
+
+// applyCluster takes the cluster's lease (its lock in the state store), prints the plan, asks for confirmation, and reconciles
+// until AWS matches the manifests.
+func (a *applier) applyCluster(ctx context.Context, change localChange, warnings []desired.Problem) error {
+	cluster := withConfirmations(change.cluster, a.planConfirmations())
+	session, err := a.awaitSession(ctx, func() (*sync.Session, error) { return a.service.OpenSession(ctx, cluster) })
+	if err != nil {
+		return err
+	}
+	defer session.Close(ctx)
+
+	planned, err := session.Plan(ctx, cluster)
+	if err != nil {
+		return explainAWSError(err)
+	}
+
+	if err := a.printAllowedPlan(planned, warnings); err != nil {
+		return err
+	}
+
+	// Once is enough: the service applies no commit while this command holds the lease.
+	if err := change.checkServiceCommit(ctx); err != nil {
+		return err
+	}
+
+	agreed, err := a.confirmPlan(ctx, planned)
+	if err != nil {
+		return err
+	}
+	if !agreed {
+		return nil
+	}
+
+	return change.runAudited(ctx, &planned, func(log *sync.CommandLog) error {
+		a.audit = log
+		return a.converge(ctx, session, cluster)
+	})
+}
+
+// awaitSession calls open until no service holds the cluster's lease, for at most progressDeadline. It does not wait for another
+// command, because it could not tell whose manifests are newer.
+func (a *applier) awaitSession(ctx context.Context, open func() (*sync.Session, error)) (*sync.Session, error) {
+	deadline := time.Now().Add(a.progressDeadline)
+	for attempt := 1; ctx.Err() == nil; attempt++ {
+		session, err := open()
+		if err == nil {
+			return session, nil
+		}
+
+		held, isHeld := errors.AsType[*lease.HeldError](err)
+		if !isHeld {
+			return nil, explainAWSError(err)
+		}
+		isHeldByCommand := held.Record.Parent == ""
+		if isHeldByCommand || !time.Now().Before(deadline) {
+			return nil, err
+		}
+
+		if attempt == 1 {
+			fmt.Fprintf(a.cmd.ErrOrStderr(), "Waiting up to %s for the service: %s. "+
+				"quorate status shows its work; to take over, stop the service.\n",
+				printable.Duration(a.progressDeadline), held.Record)
+		}
+		sleep(ctx, a.interval)
+	}
+	return nil, errStopped
+}
+
+// confirmPlan reports whether to apply the plan. It prompts unless the plan is empty or --yes was given. It fails without a prompt
+// if the plan has an action that needs --confirm.
+func (a *applier) confirmPlan(ctx context.Context, planned planning.Planned) (bool, error) {
+	if why := planned.UnconfirmedAction(); why.IsSet() {
+		return false, unconfirmedError(why)
+	}
+
+	if a.yes || planned.Plan.Empty() {
+		return true, nil
+	}
+	return a.prompt.askForConfirmation(ctx, "Apply?")
+}
+
+// printAllowedPlan prints the plan, and fails if it has a forbidden change.
+func (a *applier) printAllowedPlan(planned planning.Planned, warnings []desired.Problem) error {
+	if err := render.Text(a.cmd.OutOrStdout(), planned.Render(warnings...), effectPainter(a.cmd)); err != nil {
+		return fmt.Errorf("print the plan: %w", err)
+	}
+
+	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
+		message := fmt.Sprintf("nothing was changed: %s is not allowed: %s", forbidden[0].Ref, forbidden[0].Reason)
+		return errorWithHint(message, planned.OverrideHint())
+	}
+	return nil
+}
+
+// converge reconciles with a progress display, and prints the result.
+func (a *applier) converge(ctx context.Context, session *sync.Session, cluster desired.Cluster) error {
+	a.progress = newProgress(a.cmd.OutOrStdout(), isTerminal(a.cmd.OutOrStdout()))
+
+	// A log line would tear the progress bar if both were written to the terminal independently.
+	if a.progress.screen != nil && isTerminal(a.cmd.ErrOrStderr()) {
+		a.log.redirect(a.progress.screen)
+	}
+
+	result, err := a.reconcileUntilDone(ctx, session, cluster)
+	a.log.redirect(a.cmd.ErrOrStderr())
+	a.progress.stop()
+
+	// The operator must learn that the data is restored, even if a later step has failed.
+	last := result.Planned.Restore.Log.Last()
+	if last.Phase == restore.Finished && last.Request == cluster.Policy.Restore.Text {
+		fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s.\n", last.Describe())
+	}
+
+	if err != nil {
+		a.giveBack(ctx, session, cluster)
+		return err
+	}
+	a.printSuccess(result.Planned)
+	return nil
+}
+
+// reconcileUntilDone reconciles until the manifests are applied, the work stops, or there is no progress for progressDeadline. It
+// returns the last result even with an error, because that says what was done.
+func (a *applier) reconcileUntilDone(ctx context.Context, session *sync.Session, cluster desired.Cluster) (reconcile.Result, error) {
+	began := time.Now()
+	for {
+		reconcileBegan := time.Now()
+		result := session.Reconcile(ctx, cluster, cluster.Digest, a.audit)
+		a.audit.RecordReconcile(ctx, cluster, result, reconcileBegan)
+
+		report := result.Report
+		if slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers) {
+			a.sawWorkerRemoval = true
+		}
+
+		switch {
+		case ctx.Err() != nil:
+			return result, errStopped
+		case result.Err != nil:
+			return result, explainAWSError(result.Err)
+		case result.Status.Applied:
+			return result, nil
+		case !result.Status.Operation.InFlight: // a started node replacement must go on, even if the plan is refused
+			return result, describeStop(result)
+		}
+
+		why := result.Status.SyncReason()
+		a.progress.recordWait(why)
+
+		// The work may have stalled before this command began.
+		quietFor := min(time.Since(began), result.Planned.At.Sub(report.QuietSince))
+		if quietFor > a.progressDeadline {
+			return result, noProgressError(why, a.progressDeadline)
+		}
+
+		if report.State() != apply.Done {
+			sleep(ctx, result.Status.RequeueDelay(a.interval))
+		}
+	}
+}
+
+// giveBack undoes what the removal of workers has suspended and tainted, because no later reconcile may do that.
+func (a *applier) giveBack(ctx context.Context, session *sync.Session, cluster desired.Cluster) {
+	if !a.sawWorkerRemoval {
+		return
+	}
+
+	if ctx.Err() != nil {
+		fmt.Fprintln(a.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
+	}
+
+	giveBack := func(ctx context.Context) error { return session.GiveBack(ctx, cluster) }
+	if err := a.audit.RunStep(ctx, "resume", "launches", giveBack); err != nil {
+		fmt.Fprintf(a.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n",
+			explainAWSError(err))
+	}
+}
+
+func (a *applier) printSuccess(planned planning.Planned) {
+	out := a.cmd.OutOrStdout()
+	if planned.IsDeleted() {
+		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", reconcile.DescribeLeftovers(planned.State.Leftovers), a.service.AWSRequestCount())
+		return
+	}
+	if drift := planned.ReportedDrift(); drift.IsSet() {
+		fmt.Fprintf(out, "Applied, apart from drift that is only reported: %s.\n", drift)
+		return
+	}
+	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n",
+		planned.State.Topology.Len(), a.service.AWSRequestCount())
+}
+
+func removesWorkers(change diff.Change) bool {
+	group, drains := change.DrainedGroup()
+	return drains && group.InstanceRole() != topology.ControlPlane
+}
+
+// describeStop returns the error for a reconcile that ended with changes left, but with no started operation for the next
+// reconcile to continue.
+func describeStop(result reconcile.Result) error {
+	switch {
+	case result.Status.Sync == status.Paused:
+		return fmt.Errorf("stopped: %s", result.Status.SyncReason())
+	case result.Report.State() == apply.Failed:
+		return errorWithHint(result.Report.Reason(), result.Planned.OverrideHint())
+	}
+	return errors.New(result.Status.SyncReason().String())
+}
+
+func noProgressError(why condition.Condition, limit time.Duration) error {
+	if why.Is(condition.ProgressDeadlineExceeded) {
+		return errors.New(why.WithRemedy())
+	}
+	return fmt.Errorf("no progress for %s: %s", printable.Duration(limit), why)
+}
+
+func unconfirmedError(why condition.Condition) error {
+	return fmt.Errorf("nothing was changed: %s; without a commit, give the ID in --confirm", why)
 }

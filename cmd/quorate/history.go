@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -179,15 +178,6 @@ func recordedClusters(trail audit.Trail) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// isFolder reports whether path names an existing folder.
-func isFolder(path string) bool {
-	info, err := os.Stat(path)
-	if err != nil {
-		return false
-	}
-	return info.IsDir()
 }
 
 // parseSince parses --since: a duration before now, a date in the local time zone, or an RFC 3339 time. It returns the zero

@@ -9,7 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
+	"time"
 
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/cli"
 )
 
@@ -79,3 +82,29 @@ func run(ctx context.Context, args []string) int {
 	}
 	return int(code)
 }
+
+// An explainedError has a message for the user in place of that of its cause, which is usually an error of the AWS SDK.
+type explainedError struct{ cause error }
+
+func (e explainedError) Error() string { return awscall.Explain(e.cause) }
+
+func (e explainedError) Unwrap() error { return e.cause }
+
+// explainAWSError wraps err, which must not be nil, in an [explainedError].
+func explainAWSError(err error) error { return explainedError{cause: err} }
+
+// errorWithHint returns an error with the hint, if there is one, on a line of its own.
+func errorWithHint(message, hint string) error {
+	return errors.New(strings.TrimSpace(message + "\n" + hint))
+}
+
+// sleep waits for d, or until ctx is canceled.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// errProblems exits 1 without a message, for a command that has already printed its problems.
+var errProblems = exitError(exitFailure)

@@ -1,9 +1,15 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"os"
+	"strings"
+	"time"
 
 	"github.com/fatih/color"
 	"github.com/spf13/cobra"
@@ -11,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 func writeJSON(w io.Writer, v any) error {
@@ -68,4 +75,50 @@ var effectColors = map[diff.Effect]color.Attribute{
 // effectPainter returns a function that colors each line of a plan by its kind of change, such as create or delete.
 func effectPainter(cmd *cobra.Command) render.Painter {
 	return func(effect diff.Effect, text string) string { return colorize(cmd, effectColors[effect], text) }
+}
+
+// promptTimeout limits the wait for an answer. Meanwhile this command holds the cluster's lease, so the service cannot make repairs.
+const promptTimeout = 5 * time.Minute
+
+// A prompter asks the operator questions. Use one for all questions of a command, because it may have buffered the next answer.
+type prompter struct {
+	in  *bufio.Reader
+	out io.Writer
+}
+
+func newPrompter(cmd *cobra.Command) *prompter {
+	return &prompter{in: bufio.NewReader(cmd.InOrStdin()), out: cmd.OutOrStdout()}
+}
+
+// askForConfirmation prompts, and reports whether the answer is "yes". Ctrl-C counts as no. The end of input is an error, because
+// a script that runs this command expects it to apply. So is a timeout.
+func (p *prompter) askForConfirmation(ctx context.Context, question string) (bool, error) {
+	fmt.Fprint(p.out, question+" Only 'yes' is accepted: ")
+
+	// A read cannot be canceled, so it runs in a goroutine.
+	answers := make(chan string, 1)
+	go func() {
+		defer close(answers)
+		if line, _ := p.in.ReadString('\n'); line != "" { // a read error counts as the end of input
+			answers <- line
+		}
+	}()
+
+	select {
+	case answer, given := <-answers:
+		if !given {
+			fmt.Fprintln(p.out)
+			return false, errors.New("nothing was changed: there was no answer; --yes applies without asking")
+		}
+		if strings.TrimSpace(answer) == "yes" {
+			return true, nil
+		}
+	case <-time.After(promptTimeout):
+		fmt.Fprintln(p.out)
+		return false, fmt.Errorf("nothing was changed: there was no answer within %s; run it again", printable.Duration(promptTimeout))
+	case <-ctx.Done():
+	}
+
+	fmt.Fprintln(p.out, "Nothing was changed.")
+	return false, nil
 }

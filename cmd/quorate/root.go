@@ -3,9 +3,12 @@ package main
 import (
 	"fmt"
 	"runtime/debug"
+	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/internal/cli"
 )
@@ -96,4 +99,41 @@ func versionText() string {
 		return info.Main.Version
 	}
 	return "development"
+}
+
+func groupOfFlag(f *pflag.Flag) flagGroup {
+	if values := f.Annotations[flagGroupAnnotation]; len(values) > 0 {
+		return flagGroup(values[0])
+	}
+	return groupDefault
+}
+
+// formatFlagGroups returns the help for the visible flags of cmd, without the global ones. It has one section per group, and is
+// wrapped at width columns.
+func formatFlagGroups(cmd *cobra.Command, width int) string {
+	var sections []string
+	for _, group := range flagGroups {
+		flags := pflag.NewFlagSet(string(group), pflag.ContinueOnError)
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if groupOfFlag(f) == group {
+				flags.AddFlag(f)
+			}
+		})
+		if flags.HasAvailableFlags() {
+			sections = append(sections, string(group)+":\n"+flags.FlagUsagesWrapped(width))
+		}
+	}
+	return strings.Join(sections, "\n")
+}
+
+// registerTemplateFuncs runs once, because cobra keeps template functions in a global map without a lock.
+var registerTemplateFuncs = sync.OnceFunc(func() { cobra.AddTemplateFunc("formatFlagGroups", formatFlagGroups) })
+
+// enableFlagGroups makes the help of all commands list flags by group. Call it after cli.Setup, whose template it edits.
+func enableFlagGroups(root *cobra.Command) {
+	registerTemplateFuncs()
+
+	const ungrouped = "Flags:\n{{.LocalFlags.FlagUsagesWrapped 80"
+	const grouped = "{{formatFlagGroups . 80"
+	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), ungrouped, grouped, 1))
 }

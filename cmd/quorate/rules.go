@@ -1,8 +1,12 @@
 package main
 
 import (
+	"errors"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/desired"
@@ -62,4 +66,46 @@ func findFreeze(manifest string, now time.Time) condition.Condition {
 		return condition.Condition{}
 	}
 	return why
+}
+
+// nearestRules are the rules of a working copy, with the absolute path of the folder that holds their file.
+type nearestRules struct {
+	rules.Rules
+	folder string
+}
+
+// findNearestRules returns the rules and problems of the nearest quorate.yaml in or above the path of the manifests. The search ends
+// at the root of the Git repository. A file that cannot be read is skipped with a warning. Without a file, the rules are empty.
+func findNearestRules(manifests string) (nearestRules, []desired.Problem) {
+	folder, err := filepath.Abs(manifests)
+	if err != nil {
+		return nearestRules{}, []desired.Problem{unreadableRules(rules.File, err)}
+	}
+
+	var skipped []desired.Problem
+	for {
+		file := filepath.Join(folder, rules.File)
+		data, err := os.ReadFile(file)
+		if err == nil {
+			parsed, problems := rules.Read(data)
+			return nearestRules{Rules: parsed, folder: folder}, append(skipped, problems...)
+		}
+
+		isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) // the search may start at a file
+		if !isAbsent {
+			skipped = append(skipped, unreadableRules(file, err))
+		}
+
+		_, err = os.Stat(filepath.Join(folder, ".git"))
+		isRepositoryRoot := err == nil
+		parent := filepath.Dir(folder)
+		if isRepositoryRoot || parent == folder {
+			return nearestRules{}, skipped
+		}
+		folder = parent
+	}
+}
+
+func unreadableRules(file string, err error) desired.Problem {
+	return desired.Problem{File: file, Severity: desired.Warning, Message: "not read: " + err.Error()}
 }
