@@ -1,6 +1,10 @@
 package topology
 
-import "slices"
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+)
 
 // AutoScalingGroup is the Auto Scaling group of one kops instance group. It has no field for the desired capacity: Quorate sets
 // that when it creates the group, and then leaves it to AWS and to autoscalers.
@@ -70,4 +74,157 @@ func (g AutoScalingGroup) InstanceRole() Role { return g.Role }
 // Balancers returns all target groups and Classic load balancers that the group's instances register with, whoever owns them.
 func (g AutoScalingGroup) Balancers() []Ref {
 	return slices.Concat(g.TargetGroups, g.ClassicLoadBalancers)
+}
+
+// LaunchSettings are what decides a launch beside the launch template: the instance types, how they are paid for, and where they
+// run. A rollout stores them as JSON for its rollback.
+type LaunchSettings struct {
+	Mixed   MixedInstances `json:"mixed,omitzero"`
+	Subnets []Ref          `json:"subnets"`
+}
+
+// LaunchFields are the names that a plan gives to the fields of [LaunchSettings].
+var LaunchFields = []string{"mixed", "subnets"}
+
+// LaunchSettings returns those of the group.
+func (g AutoScalingGroup) LaunchSettings() LaunchSettings {
+	return LaunchSettings{Mixed: g.Mixed, Subnets: g.Subnets}
+}
+
+// Digest returns a hash of eight hexadecimal digits, which stays the same in later releases.
+func (s LaunchSettings) Digest() string {
+	sum := sha256.Sum256(StableJSON(AutoScalingGroup{Mixed: s.Mixed, Subnets: s.Subnets}))
+	return hex.EncodeToString(sum[:4])
+}
+
+// MixedInstances is a mixed instances policy with AWS's defaults filled in. It lets a group launch several instance types, or
+// Spot Instances. The zero value means no policy.
+type MixedInstances struct {
+	// Overrides are in priority order. If there are none, the group uses the launch template's instance type.
+	Overrides []InstanceOverride `json:"overrides,omitempty"`
+	// OnDemandStrategy is "prioritized" or "lowest-price".
+	OnDemandStrategy string `json:"onDemandStrategy"`
+	// OnDemandBase is the number of on-demand instances to launch before any Spot Instance. OnDemandPercent is the on-demand
+	// share of the remaining instances.
+	OnDemandBase    int `json:"onDemandBase"`
+	OnDemandPercent int `json:"onDemandPercent"`
+	// SpotStrategy is the Spot allocation strategy.
+	SpotStrategy string `json:"spotStrategy"`
+	// SpotPools is how many of the cheapest types are used; zero for strategies other
+	// than "lowest-price".
+	SpotPools int `json:"spotPools,omitempty"`
+	// SpotMaxPrice is in US dollars an hour; empty for the on-demand price.
+	SpotMaxPrice string `json:"spotMaxPrice,omitempty"`
+}
+
+// AWS's defaults for a mixed instances policy.
+const (
+	DefaultOnDemandPercent = 100
+	DefaultSpotStrategy    = SpotLowestPrice
+	DefaultSpotPools       = 2
+)
+
+// Allocation strategies that affect other settings.
+const (
+	OnDemandPrioritized = "prioritized"
+	OnDemandLowestPrice = "lowest-price"
+	SpotLowestPrice     = "lowest-price"
+)
+
+// IsZero reports whether there is no policy. A policy always has a strategy.
+func (m MixedInstances) IsZero() bool { return m.OnDemandStrategy == "" }
+
+// HasSpot reports whether the policy launches Spot Instances.
+func (m MixedInstances) HasSpot() bool {
+	return !m.IsZero() && m.OnDemandPercent < DefaultOnDemandPercent
+}
+
+// MayLaunchType reports whether a group with this policy and template launches an instance type. It is also true if that is
+// unknown, as with instance requirements.
+func (m MixedInstances) MayLaunchType(template LaunchTemplate, instanceType string) bool {
+	allows := func(launched string) bool { return launched == instanceType || launched == "" || instanceType == "" }
+	if len(m.Overrides) == 0 {
+		return allows(template.InstanceType)
+	}
+	return slices.ContainsFunc(m.Overrides, func(o InstanceOverride) bool { return allows(o.InstanceType) })
+}
+
+// OnDemandCount returns how many of n instances are on-demand. Like AWS, it rounds up.
+func (m MixedInstances) OnDemandCount(n int) int {
+	if m.IsZero() || n <= m.OnDemandBase {
+		return n
+	}
+	aboveBase := n - m.OnDemandBase
+	return m.OnDemandBase + (aboveBase*m.OnDemandPercent+99)/100
+}
+
+// DefaultOnDemandStrategy returns the strategy that AWS uses if none is set: lowest-price for instance requirements, which have
+// no order, and prioritized otherwise.
+func (m MixedInstances) DefaultOnDemandStrategy() string {
+	if len(m.Overrides) > 0 && m.Overrides[0].InstanceType == "" {
+		return OnDemandLowestPrice
+	}
+	return OnDemandPrioritized
+}
+
+// InstanceOverride is either an instance type or a set of instance requirements.
+type InstanceOverride struct {
+	InstanceType string `json:"instanceType,omitempty"`
+	// Requirements are zero if there is an instance type.
+	Requirements InstanceRequirements `json:"requirements,omitzero"`
+}
+
+// InstanceRequirements select instance types by their attributes. kops asks for burstable types to be included.
+type InstanceRequirements struct {
+	VCPUs     Bounds   `json:"vcpus"`
+	MemoryMiB Bounds   `json:"memoryMiB"`
+	Excluded  []string `json:"excluded,omitempty"` // instance types, "*" is a wildcard; sorted
+	// Burstable is "included", "excluded" or "required".
+	Burstable string `json:"burstable"`
+}
+
+// Bounds is an inclusive range. A Max of zero means no upper limit.
+type Bounds struct {
+	Min int `json:"min"`
+	Max int `json:"max,omitempty"`
+}
+
+// WarmPool is a pool of pre-initialized instances that lets a group scale out faster. The zero value means no pool.
+type WarmPool struct {
+	// State is the state of the pool's instances: "Stopped", "Running" or "Hibernated". It is empty if there is no pool.
+	State string `json:"state"`
+	// MinSize is the minimum number of instances in the pool.
+	MinSize int `json:"minSize"`
+	// MaxPrepared is the maximum number of instances in the group and the pool together. [GroupMaximum] means the group's
+	// maximum size.
+	MaxPrepared int `json:"maxPrepared"`
+	// Reuse returns instances to the pool when the group shrinks.
+	Reuse bool `json:"reuse,omitzero"`
+	// Removing is true while AWS terminates the pool's instances and deletes the pool. It is only set on a pool that was read
+	// from AWS.
+	Removing bool `json:"removing,omitzero"`
+}
+
+// The warm pool defaults of both kops and AWS.
+const (
+	WarmPoolStopped = "Stopped"
+	// GroupMaximum is AWS's value for a pool that is only limited by the maximum size of its group.
+	GroupMaximum = -1
+)
+
+// IsZero reports whether there is no pool.
+func (p WarmPool) IsZero() bool { return p == WarmPool{} }
+
+// WarmPoolHookName is kops's name for the lifecycle hook that pauses each new instance until it has finished initializing.
+const WarmPoolHookName = "kops-warmpool"
+
+// A ScheduledAction resizes an Auto Scaling group at certain times. It belongs to the cluster's operators, so it is not a
+// [Resource]: Quorate only reads it.
+type ScheduledAction struct {
+	Name string
+	// Min and Max are the sizes that the action sets, or nil for a size that it leaves alone.
+	Min *int
+	Max *int
+	// RunsOnce is set if the action does not recur. AWS deletes such an action after it has run.
+	RunsOnce bool
 }

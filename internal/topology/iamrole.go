@@ -1,5 +1,12 @@
 package topology
 
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+)
+
 // IAMRole is an IAM role with its inline and attached policies.
 type IAMRole struct {
 	Name string `json:"name"`
@@ -31,3 +38,54 @@ func (r IAMRole) Ref() Ref { return Ref{Kind: KindIAMRole, Name: r.Name} }
 // RetainedPolicy is the inline policy that keeps, during a rollout, the permissions that only old nodes need. Its name sorts before
 // those of kops's policies.
 const RetainedPolicy = "QuorateOldNodes"
+
+// CanonicalPolicy normalizes an IAM policy document, so that equivalent documents can be compared as strings. It sorts keys and
+// the lists that IAM treats as sets, and unwraps single-element lists. Statements keep their order. Lists in conditions are
+// left alone, because kops writes some with one element and IAM returns documents as they were written. It returns an error if
+// the document is not JSON.
+func CanonicalPolicy(document string) (string, error) {
+	var policy any
+	if err := json.Unmarshal([]byte(document), &policy); err != nil {
+		return "", fmt.Errorf("policy is not JSON: %w", err)
+	}
+
+	canonical, err := json.Marshal(canonicalValue(policy, ""))
+	if err != nil {
+		return "", fmt.Errorf("encode the policy: %w", err)
+	}
+	return string(canonical), nil
+}
+
+// canonicalValue normalizes a decoded JSON value in place. key is the object key that v is stored under, or "".
+func canonicalValue(v any, key string) any {
+	switch v := v.(type) {
+	case map[string]any:
+		for name, member := range v {
+			if name == "Condition" {
+				continue
+			}
+			v[name] = canonicalValue(member, name)
+		}
+	case []any:
+		return canonicalList(v, key)
+	}
+	return v
+}
+
+// canonicalList sorts a list, or unwraps its only element. Statement stays a list in its original order: IAM accepts both
+// forms, and users expect to see a list.
+func canonicalList(list []any, key string) any {
+	for i := range list {
+		list[i] = canonicalValue(list[i], "")
+	}
+
+	if key == "Statement" {
+		return list
+	}
+	if len(list) == 1 {
+		return list[0]
+	}
+
+	slices.SortFunc(list, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+	return list
+}

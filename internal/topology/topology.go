@@ -10,6 +10,61 @@ import (
 	"slices"
 )
 
+// A Resource is one AWS resource as a plain value. Every implementation is a struct in this package with an Ownership field,
+// and with a Tags field if the resource can be tagged.
+type Resource interface {
+	// Ref names the resource; no two resources of a topology share it.
+	Ref() Ref
+}
+
+// OwnershipOf returns the Ownership field of a resource.
+func OwnershipOf(r Resource) Ownership {
+	return reflect.ValueOf(r).FieldByName("Ownership").Interface().(Ownership)
+}
+
+// TagsOf returns the Tags field of a resource, or nil if its kind has no tags.
+func TagsOf(r Resource) Tags {
+	if tags := reflect.ValueOf(r).FieldByName("Tags"); tags.IsValid() {
+		return tags.Interface().(Tags)
+	}
+	return nil
+}
+
+// Dependencies returns all references in a resource, sorted. These must exist before the resource can be created. Each one names
+// either another resource in the same topology, or a literal AWS ID ([KindGiven]).
+func Dependencies(r Resource) []Ref { return SortRefs(collectRefs(reflect.ValueOf(r))) }
+
+// collectRefs returns the non-zero references in v, searching slices and exported struct fields recursively.
+func collectRefs(v reflect.Value) (refs []Ref) {
+	switch v.Kind() {
+	case reflect.Slice:
+		for i := range v.Len() {
+			refs = append(refs, collectRefs(v.Index(i))...)
+		}
+	case reflect.Struct:
+		if ref, ok := reflect.TypeAssert[Ref](v); ok && !ref.IsZero() {
+			return []Ref{ref}
+		}
+		for i := range v.NumField() {
+			if v.Type().Field(i).IsExported() {
+				refs = append(refs, collectRefs(v.Field(i))...)
+			}
+		}
+	}
+	return refs
+}
+
+// Ownership says whether a resource belongs to the cluster.
+type Ownership string
+
+// A resource is owned if it has the tag kubernetes.io/cluster/NAME=owned, and shared if the manifest refers to it by ID. A
+// shared resource is named by its AWS ID and accepted as it is. Quorate never creates, changes or deletes it. One that has
+// the cluster's tags may have its observed name instead; see [Topology.ResolveIDs].
+const (
+	Owned  Ownership = "owned"
+	Shared Ownership = "shared"
+)
+
 // A Topology is an immutable set of resources. Each reference in it points to another of its resources, or is a literal AWS ID
 // ([Given]).
 type Topology struct {
