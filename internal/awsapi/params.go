@@ -3,6 +3,7 @@ package awsapi
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
@@ -69,4 +70,11 @@ func LaunchTemplateOf(g asgtypes.AutoScalingGroup) *asgtypes.LaunchTemplateSpeci
 		return mixed.LaunchTemplate.LaunchTemplateSpecification
 	}
 	return g.LaunchTemplate
+}
+
+// DNSSortKey returns the key by which Route 53 sorts a DNS name: its labels in reverse order, each followed by a dot.
+func DNSSortKey(name string) string {
+	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
+	slices.Reverse(labels)
+	return strings.Join(labels, ".") + "."
 }
