@@ -2,6 +2,7 @@ package awscall
 
 import (
 	"errors"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/route53/types"
 	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/quorate/quorate/internal/condition"
 )
 
 // Code returns AWS's error code, or "" if the error did not come from AWS.
@@ -235,4 +239,52 @@ func IsCredentialsError(err error) bool {
 	// The SDK has no error type for a failure of its credential providers.
 	text := err.Error()
 	return strings.Contains(text, "get credentials") || strings.Contains(text, "failed to refresh cached credentials")
+}
+
+// IsOutcomeUnknown reports whether a failed call may still have taken effect: there was no response, or a server error.
+func IsOutcomeUnknown(err error) bool {
+	if IsThrottled(err) {
+		return false
+	}
+	api, ok := errors.AsType[smithy.APIError](err)
+	return !ok || api.ErrorFault() == smithy.FaultServer || serverCodes[api.ErrorCode()]
+}
+
+// LostResponseError reports a call that may or may not have taken effect. The call is not retried. The next reconcile observes
+// whether the resource exists.
+type LostResponseError struct {
+	Operation string
+	Err       error
+}
+
+func (e *LostResponseError) Error() string {
+	return lostResponseReason(e.Operation, e.Err.Error()).String()
+}
+
+func lostResponseReason(operation, why string) condition.Condition {
+	return condition.Of(condition.AnswerLost, "operation", operation, "why", why)
+}
+
+func (e *LostResponseError) Unwrap() error { return e.Err }
+
+// RetryableError tells the SDK not to send the call again.
+func (e *LostResponseError) RetryableError() bool { return false }
+
+// IsLostResponse reports whether err wraps a [LostResponseError]: the call may have taken effect, and was not retried.
+func IsLostResponse(err error) bool {
+	_, ok := errors.AsType[*LostResponseError](err)
+	return ok
+}
+
+// IsOutage reports whether a call failed because a service of AWS cannot be reached, or has answered with a server error.
+func IsOutage(err error) bool {
+	if IsCredentialsError(err) {
+		return false // the SDK may have failed to reach the instance metadata service
+	}
+	if _, isUnreachable := errors.AsType[*smithyhttp.RequestSendError](err); isUnreachable {
+		return true
+	}
+
+	response, hasResponse := errors.AsType[*smithyhttp.ResponseError](err)
+	return hasResponse && response.HTTPStatusCode() >= http.StatusInternalServerError
 }
