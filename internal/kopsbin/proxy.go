@@ -1,13 +1,22 @@
 package kopsbin
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
+	"sync"
 	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
 )
 
 // maxRequestBytes is far above the largest file that kops writes to a state store.
@@ -96,4 +105,89 @@ func (l *tunnelListener) Accept() (net.Conn, error) {
 func (l *tunnelListener) Close() error {
 	close(l.closed)
 	return nil
+}
+
+// answerDNS answers every NS query with a dummy name server, and every other query with NXDOMAIN. kops rejects a cluster with a
+// public zone unless it finds NS records for the zone. That is the only lookup that bypasses the HTTP proxy of kops's sandbox.
+func answerDNS(query []byte) []byte {
+	var message dnsmessage.Message
+	if err := message.Unpack(query); err != nil {
+		return nil
+	}
+	if len(message.Questions) != 1 {
+		return nil
+	}
+
+	question := message.Questions[0]
+	answer := dnsmessage.Message{Questions: message.Questions}
+	answer.ID = message.ID
+	answer.Response = true
+	answer.Authoritative = true
+	answer.RCode = dnsmessage.RCodeNameError
+
+	if question.Type == dnsmessage.TypeNS {
+		answer.RCode = dnsmessage.RCodeSuccess
+		answer.Answers = []dnsmessage.Resource{{
+			Header: dnsmessage.ResourceHeader{Name: question.Name, Class: question.Class},
+			Body:   &dnsmessage.NSResource{NS: dnsmessage.MustNewName("ns.invalid.")},
+		}}
+	}
+
+	packed, err := answer.Pack()
+	if err != nil {
+		return nil // kops reports the failed lookup
+	}
+	return packed
+}
+
+// A certificateAuthority signs certificates for any host that kops connects to. Only kops trusts it, and its key never leaves
+// this process.
+type certificateAuthority struct {
+	certificate *x509.Certificate
+	key         ed25519.PrivateKey
+	pem         []byte
+}
+
+var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
+	public, key, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		return nil, fmt.Errorf("generate the key of kops's proxy: %w", err)
+	}
+
+	// The validity does not depend on the clock: the process may run for years.
+	template := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: "quorate proxy"},
+		NotBefore:             time.Unix(0, 0),
+		NotAfter:              time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign,
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
+	if err != nil {
+		return nil, fmt.Errorf("create the certificate of kops's proxy: %w", err)
+	}
+
+	certificate, err := x509.ParseCertificate(der)
+	if err != nil {
+		return nil, fmt.Errorf("parse the certificate of kops's proxy: %w", err)
+	}
+	return &certificateAuthority{
+		certificate: certificate,
+		key:         key,
+		pem:         pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
+	}, nil
+})
+
+func (a *certificateAuthority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	template := &x509.Certificate{
+		DNSNames:  []string{hello.ServerName},
+		NotBefore: a.certificate.NotBefore,
+		NotAfter:  a.certificate.NotAfter,
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, a.key.Public(), a.key)
+	if err != nil {
+		return nil, fmt.Errorf("issue a certificate for %s: %w", hello.ServerName, err)
+	}
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: a.key}, nil
 }
