@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
 // ErrSecret means that a store refused to read an object because it holds secrets.
@@ -137,4 +141,24 @@ func unguardedStore(s Store) Store {
 		return guarded.Store
 	}
 	return s
+}
+
+// OpenBackup streams an object of an etcd backup, which holds every Secret of its cluster. Only internal/etcdbackup calls it.
+// The error wraps [io/fs.ErrNotExist] if there is no such object.
+func OpenBackup(ctx context.Context, s Store, key string) (io.ReadCloser, error) {
+	switch store := unguardedStore(s).(type) {
+	case localStore:
+		return store.root.Open(key)
+	case bucket:
+		out, err := store.client.GetObject(ctx, &s3.GetObjectInput{
+			Bucket: aws.String(store.name),
+			Key:    aws.String(store.fullKey(key)),
+		})
+		if err != nil {
+			return nil, store.wrapError("read", key, wrapNotExist(err))
+		}
+		return out.Body, nil
+	default:
+		return nil, fmt.Errorf("read %s: backups can only be read from a bucket or a directory", key)
+	}
 }
