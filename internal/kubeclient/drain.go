@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 
@@ -174,4 +176,34 @@ func (c Cluster) staysOnNode(ctx context.Context, cache *DrainCache, pod corev1.
 		_, err = c.api.AppsV1().DaemonSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
 		return err == nil, ignoreNotFound(err, "get DaemonSet "+owner.Name+" of pod "+namespacedName(pod))
 	})
+}
+
+// A DrainCache holds the objects that the drains of one reconcile have in common, so that each is read once. It must not outlive the
+// reconcile. The zero value is empty, and it is safe for concurrent use.
+type DrainCache struct {
+	budgets    onceMap[[]policyv1.PodDisruptionBudget]
+	daemonSets onceMap[bool]
+	owners     onceMap[string]
+}
+
+// A onceMap is [sync.OnceValues] for each of several keys.
+type onceMap[T any] struct{ results sync.Map }
+
+type onceResult[T any] struct {
+	done  chan struct{}
+	value T
+	err   error
+}
+
+func (m *onceMap[T]) get(key string, read func() (T, error)) (T, error) {
+	stored, isKnown := m.results.LoadOrStore(key, &onceResult[T]{done: make(chan struct{})})
+	result := stored.(*onceResult[T])
+	if isKnown {
+		<-result.done // a wait for a mutex would stop the clock of testing/synctest
+		return result.value, result.err
+	}
+
+	defer close(result.done)
+	result.value, result.err = read()
+	return result.value, result.err
 }
