@@ -34,15 +34,7 @@ func Message(err error) string {
 	return api.ErrorMessage()
 }
 
-var serverCodes = codeSet("InternalError", "InternalFailure", "InternalServerError", "ServiceUnavailable", "Unavailable")
-
-func codeSet(list ...string) map[string]bool {
-	set := map[string]bool{}
-	for _, c := range list {
-		set[c] = true
-	}
-	return set
-}
+var serverCodes = []string{"InternalError", "InternalFailure", "InternalServerError", "ServiceUnavailable", "Unavailable"}
 
 // IsThrottled reports whether AWS rejected the call because of its rate limits.
 func IsThrottled(err error) bool {
@@ -53,19 +45,19 @@ func IsThrottled(err error) bool {
 // IsRefusal reports whether AWS rejected the request itself, as opposed to a server error, throttling or bad credentials.
 func IsRefusal(err error) bool {
 	api, ok := errors.AsType[smithy.APIError](err)
-	if !ok || api.ErrorFault() == smithy.FaultServer || serverCodes[api.ErrorCode()] {
+	if !ok || api.ErrorFault() == smithy.FaultServer || slices.Contains(serverCodes, api.ErrorCode()) {
 		return false
 	}
 	return !IsThrottled(err) && !IsCredentialsError(err)
 }
 
-var notFoundCodes = codeSet("NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound",
+var notFoundCodes = []string{"NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound",
 	"NatGatewayNotFound", "InvalidKeyPair.NotFound",
 	"InvalidLaunchTemplateId.VersionNotFound", "InvalidAMIID.Unavailable",
 	"AWS.SimpleQueueService.NonExistentQueue", "QueueDoesNotExist", "ResourceNotFound", "NoSuchHostedZone",
 	"VPCAssociationNotFound", "ParameterNotFound", "ParameterVersionNotFound", "InvalidVPCId",
 	"SubnetNotFound", "AllocationIdNotFound",
-	"NoSuchKey")
+	"NoSuchKey"}
 
 // notFoundMessage matches Auto Scaling's messages for a missing group, lifecycle hook or warm pool. Auto Scaling uses the code
 // ValidationError for almost every error.
@@ -76,7 +68,7 @@ var notFoundMessage = regexp.MustCompile(`not found|No (Lifecycle Hook|warm pool
 func IsNotFound(err error) bool {
 	code := Code(err)
 	switch {
-	case notFoundCodes[code], strings.HasSuffix(code, ".NotFound"), strings.HasSuffix(code, "NotFoundException"):
+	case slices.Contains(notFoundCodes, code), strings.HasSuffix(code, ".NotFound"), strings.HasSuffix(code, "NotFoundException"):
 		return true
 	case code == "ValidationError" && notFoundMessage.MatchString(Message(err)):
 		return true
@@ -96,22 +88,22 @@ func isInvalidChangeBatch(err error, reason string) bool {
 	return strings.Contains(strings.Join(messages, " "), reason)
 }
 
-var existsCodes = codeSet("EntityAlreadyExists", "AlreadyExists", "InvalidGroup.Duplicate", "InvalidKeyPair.Duplicate",
+var existsCodes = []string{"EntityAlreadyExists", "AlreadyExists", "InvalidGroup.Duplicate", "InvalidKeyPair.Duplicate",
 	"InvalidLaunchTemplateName.AlreadyExistsException", "DuplicateLoadBalancerName", "DuplicateTargetGroupName",
 	"DuplicateListener", "InvalidPermission.Duplicate", "InvalidSubnet.Conflict", "RouteAlreadyExists", "Resource.AlreadyAssociated",
 	"ConflictingDomainExists", "QueueAlreadyExists", "QueueNameExists",
-	"PreconditionFailed") // from S3, for a write with If-None-Match
+	"PreconditionFailed"} // from S3, for a write with If-None-Match
 
 // IsAlreadyExists reports whether the resource that a call should create exists already, from an earlier call or another caller.
 func IsAlreadyExists(err error) bool {
-	return existsCodes[Code(err)] || isInvalidChangeBatch(err, "but it already exists")
+	return slices.Contains(existsCodes, Code(err)) || isInvalidChangeBatch(err, "but it already exists")
 }
 
-var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse",
+var busyCodes = []string{"DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse",
 	"InvalidIPAddress.InUse", "ScalingActivityInProgress", "ResourceContention", "IncorrectState", "IncorrectInstanceState", "InvalidState",
 	"OperationNotPermitted", "IncorrectModificationState", "VolumeModificationRateExceeded", "AuthFailure.InUse",
 	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModification", "ConcurrentModificationException",
-	"ConditionalRequestConflict", "OperationAborted")
+	"ConditionalRequestConflict", "OperationAborted"}
 
 type operationAndCode struct{ operation, code string }
 
@@ -136,7 +128,7 @@ func IsResourceBusy(err error) bool {
 	if Code(err) == "ValidationError" && strings.Contains(Message(err), "too many Load Balancers/Target Groups at once") {
 		return true
 	}
-	return busyCodes[Code(err)] || isInvalidChangeBatch(err, "do not match the current values")
+	return slices.Contains(busyCodes, Code(err)) || isInvalidChangeBatch(err, "do not match the current values")
 }
 
 // propagationMessage matches how EC2 and Auto Scaling reject an instance profile or a service-linked role that IAM has only
@@ -247,7 +239,7 @@ func IsOutcomeUnknown(err error) bool {
 		return false
 	}
 	api, ok := errors.AsType[smithy.APIError](err)
-	return !ok || api.ErrorFault() == smithy.FaultServer || serverCodes[api.ErrorCode()]
+	return !ok || api.ErrorFault() == smithy.FaultServer || slices.Contains(serverCodes, api.ErrorCode())
 }
 
 // LostResponseError reports a call that may or may not have taken effect. The call is not retried. The next reconcile observes

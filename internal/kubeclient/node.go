@@ -207,8 +207,6 @@ func (c Cluster) SetLabels(ctx context.Context, node string, set map[string]stri
 		labels[key] = nil
 	}
 
-	if err := c.sendNodePatch(ctx, node, map[string]any{"metadata": map[string]any{"labels": labels}}); err != nil {
-		return ignoreNotFound(err, "update the labels of node "+node)
-	}
-	return nil
+	err := c.sendNodePatch(ctx, node, map[string]any{"metadata": map[string]any{"labels": labels}})
+	return ignoreNotFound(err, "update the labels of node "+node)
 }
