@@ -174,39 +174,32 @@ const (
 // iopsPerThroughput is how many IOPS a gp3 volume needs for each MiB/s.
 const iopsPerThroughput = 4
 
-// A disk is an EBS volume as a manifest specifies it. Zero values stand for the defaults of kops and AWS, except for the size.
-type disk struct {
-	volumeType string
-	sizeGiB    int
-	iops       int
-	throughput int // in MiB/s
-}
-
 const invalidSizeFormat = "%d GiB is not a valid size for a %s volume; use %d to %d"
 
-// checkDisk reports a volume type, size, IOPS or throughput that EBS does not support.
-func checkDisk(r *report, source kopsspec.Source, path string, volume disk) {
-	volumeType := cmp.Or(volume.volumeType, "gp3")
+// checkDisk reports a volume type, size, IOPS or throughput that EBS does not support. Zero values stand for the defaults of
+// kops and AWS, except for the size.
+func checkDisk(r *report, source kopsspec.Source, path string, volume kopsspec.Volume) {
+	volumeType := cmp.Or(volume.Type, "gp3")
 	limit, known := ebsLimits[volumeType]
 	if !known {
 		r.errorf(source, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
 		return
 	}
 
-	allowedIOPS := min(limit.maxIOPS, max(limit.iopsPerGiB*volume.sizeGiB, limit.baselineIOPS))
-	allowedThroughput := min(limit.maxThroughput, max(volume.iops, limit.baselineIOPS)/iopsPerThroughput)
+	allowedIOPS := min(limit.maxIOPS, max(limit.iopsPerGiB*volume.Size, limit.baselineIOPS))
+	allowedThroughput := min(limit.maxThroughput, max(volume.IOPS, limit.baselineIOPS)/iopsPerThroughput)
 
 	switch {
-	case volume.sizeGiB < limit.minGiB || volume.sizeGiB > limit.maxGiB:
-		r.errorf(source, path, invalidSizeFormat, volume.sizeGiB, volumeType, limit.minGiB, limit.maxGiB)
-	case limit.maxIOPS > 0 && volume.iops > allowedIOPS:
+	case volume.Size < limit.minGiB || volume.Size > limit.maxGiB:
+		r.errorf(source, path, invalidSizeFormat, volume.Size, volumeType, limit.minGiB, limit.maxGiB)
+	case limit.maxIOPS > 0 && volume.IOPS > allowedIOPS:
 		r.errorf(source, path,
 			"a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total",
-			volumeType, volume.sizeGiB, volume.iops, limit.iopsPerGiB, limit.maxIOPS)
-	case limit.maxThroughput > 0 && volume.throughput > allowedThroughput:
+			volumeType, volume.Size, volume.IOPS, limit.iopsPerGiB, limit.maxIOPS)
+	case limit.maxThroughput > 0 && volume.Throughput > allowedThroughput:
 		r.errorf(source, path,
 			"%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput",
-			volume.throughput, iopsPerThroughput*volume.throughput, volumeType, limit.maxThroughput)
+			volume.Throughput, iopsPerThroughput*volume.Throughput, volumeType, limit.maxThroughput)
 	}
 }
 
@@ -220,21 +213,21 @@ const (
 func diskRule(m manifest, r *report) {
 	for i, etcd := range m.Spec.EtcdClusters {
 		for j, member := range etcd.Members {
-			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), disk{
-				volumeType: member.VolumeType,
-				sizeGiB:    cmp.Or(member.VolumeSize, defaultEtcdVolumeGiB),
-				iops:       member.VolumeIOPS,
-				throughput: member.VolumeThroughput,
+			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), kopsspec.Volume{
+				Type:       member.VolumeType,
+				Size:       cmp.Or(member.VolumeSize, defaultEtcdVolumeGiB),
+				IOPS:       member.VolumeIOPS,
+				Throughput: member.VolumeThroughput,
 			})
 		}
 	}
 
 	for _, group := range m.groups {
-		checkDisk(r, group.Source, "spec.rootVolumeType", disk{
-			volumeType: group.Spec.RootVolumeType,
-			sizeGiB:    cmp.Or(group.Spec.RootVolumeSize, defaultRootVolumeGiB),
-			iops:       group.Spec.RootVolumeIOPS,
-			throughput: group.Spec.RootVolumeThroughput,
+		checkDisk(r, group.Source, "spec.rootVolumeType", kopsspec.Volume{
+			Type:       group.Spec.RootVolumeType,
+			Size:       cmp.Or(group.Spec.RootVolumeSize, defaultRootVolumeGiB),
+			IOPS:       group.Spec.RootVolumeIOPS,
+			Throughput: group.Spec.RootVolumeThroughput,
 		})
 		for i, volume := range group.Spec.Volumes {
 			checkAdditionalVolume(r, group.Source, itemPath("spec.volumes", i)+".type", volume)
@@ -251,12 +244,7 @@ func checkAdditionalVolume(r *report, source kopsspec.Source, path string, volum
 		return
 	}
 
-	checkDisk(r, source, path, disk{
-		volumeType: volume.Type,
-		sizeGiB:    volume.Size,
-		iops:       volume.IOPS,
-		throughput: volume.Throughput,
-	})
+	checkDisk(r, source, path, volume)
 }
 
 // deviceName matches the device names that EC2 accepts for an additional volume (Amazon EC2 User Guide, "Device names for

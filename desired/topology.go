@@ -31,8 +31,9 @@ func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	return c, nil
 }
 
-// checkTagCount returns an error if a resource has too many tags. A group needs room for Quorate's marks, or it could not halt. Its
-// instances inherit that room, and other resources have fewer tags than a group.
+// checkTagCount returns an error if a resource has too many tags. A group needs room for Quorate's marks: if it had 50 tags
+// already, AWS would refuse quorate.dev/halted, and a failed rollout could not record its halt. Its instances inherit that room,
+// and other resources have fewer tags than a group.
 func checkTagCount(resource topology.Resource) error {
 	ref := resource.Ref()
 	count := len(topology.TagsOf(resource))

@@ -34,7 +34,8 @@ const (
 // A cache keeps JSON documents by cluster and name. An entry may disappear at any time, so errors are ignored.
 //
 // A cluster is identified by its configBase. Entries are imported from state stores, and a pull request can name any bucket,
-// so one cluster's entries must never answer for another's.
+// so one cluster's entries must never answer for another's. Otherwise the author of a pull request could put a forged entry into
+// a bucket of their own, and have it used as kops's output for a production cluster.
 type cache struct {
 	dir string
 
