@@ -1,7 +1,7 @@
 // Command quorate keeps highly available kops clusters on AWS in sync with a Git repository.
 //
-// This package has the flags, the output and the exit codes of the commands. Start with root.go, which lists them. Most are
-// in a file of the same name.
+// This package has the flags, the output and the exit codes of the commands. Start with root.go, which lists them. Each is in a
+// file of its name. They share selection.go and manifests.go, which find the clusters, flags.go and output.go.
 package main
 
 import (
@@ -9,7 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
+	"time"
 
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/cli"
 )
 
@@ -79,3 +82,29 @@ func run(ctx context.Context, args []string) int {
 	}
 	return int(code)
 }
+
+// An explainedError has a message for the user in place of that of its cause, which is usually an error of the AWS SDK.
+type explainedError struct{ cause error }
+
+func (e explainedError) Error() string { return awscall.Explain(e.cause) }
+
+func (e explainedError) Unwrap() error { return e.cause }
+
+// explainAWSError wraps err, which must not be nil, in an [explainedError].
+func explainAWSError(err error) error { return explainedError{cause: err} }
+
+// errorWithHint returns an error with the hint, if there is one, on a line of its own.
+func errorWithHint(message, hint string) error {
+	return errors.New(strings.TrimSpace(message + "\n" + hint))
+}
+
+// sleep waits for d, or until ctx is canceled.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// errProblems exits 1 without a message, for a command that has already printed its problems.
+var errProblems = exitError(exitFailure)
