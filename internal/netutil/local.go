@@ -8,6 +8,12 @@ import (
 	"strings"
 )
 
+// IsLoopback reports whether a host without a port is localhost or a loopback address. It resolves no name.
+func IsLoopback(host string) bool {
+	address, _ := netip.ParseAddr(host) // a name gives the zero address
+	return host == "localhost" || address.IsLoopback()
+}
+
 // IsLocal reports whether a user of this host has sent a request, as through kubectl port-forward or ssh -L. It must come from 127.0.0.1
 // or ::1: Istio's sidecar hands on every request from the network with the source 127.0.0.6. A reverse proxy on this host has such an
 // address too, but says whom it forwards for, or passes on the public host name.

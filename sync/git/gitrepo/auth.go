@@ -6,17 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
-	"os"
+	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing/transport"
+	"github.com/go-git/go-git/v5/plumbing/transport/client"
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 	gitssh "github.com/go-git/go-git/v5/plumbing/transport/ssh"
-	"golang.org/x/crypto/ssh"
-	"golang.org/x/crypto/ssh/agent"
 
+	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/internal/watchdog"
 )
 
@@ -47,7 +47,7 @@ func (a Auth) validateFor(ep *transport.Endpoint) error {
 	case "http":
 		hasSecretInURL := ep.User != "" || ep.Password != "" // a token can be given as the user
 		hasSecret := a.Token != "" || a.GetCredentials != nil || hasSecretInURL
-		if hasSecret && !isLoopback(ep.Host) {
+		if hasSecret && !netutil.IsLoopback(ep.Host) {
 			return errors.New("a token or password is only sent over https")
 		}
 		return nil
@@ -91,91 +91,36 @@ func (a Auth) httpAuth(ctx context.Context, ep *transport.Endpoint) (transport.A
 	return &githttp.BasicAuth{Username: cmp.Or(username, ep.User, "git"), Password: password}, nil
 }
 
-// sshAuth reads the key, agent and known hosts for each connection, so that Quorate needs no restart after a key rotation or
-// an agent restart.
-type sshAuth struct {
-	Auth
-	user, addr string
-	dial       sshDialer
+// ErrRedirected means that the Git host redirected to another host. Such redirects are not followed: the credentials are for
+// the configured host, and only that host is trusted to supply manifests.
+var ErrRedirected = errors.New("the Git host redirects to another host")
+
+//nolint:gochecknoinits // go-git's table of transports is a global without a lock; see localTransport
+func init() {
+	sameOriginClient := githttp.NewClient(&http.Client{Transport: netutil.Transport, CheckRedirect: checkRedirect})
+	client.InstallProtocol("http", sameOriginClient)
+	client.InstallProtocol("https", sameOriginClient)
 }
 
-func (sshAuth) Name() string     { return "ssh" }
-func (s sshAuth) String() string { return "ssh as " + s.user }
-
-func (s sshAuth) ClientConfig() (*ssh.ClientConfig, error) {
-	db, err := gitssh.NewKnownHostsDb(s.KnownHosts...)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrHostKey, err)
+// checkRedirect allows redirects within one origin, as for a renamed repository, and rejects all others.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	from := originOf(via[0].URL)
+	to := originOf(next.URL)
+	if from == to {
+		return nil
 	}
-	hosts := gitssh.HostKeyCallbackHelper{
-		HostKeyCallback: db.HostKeyCallback(),
-		// Without this the server may offer a key of a type that known_hosts does not list.
-		HostKeyAlgorithms: db.HostKeyAlgorithms(s.addr),
-	}
-
-	method, err := s.publicKeyAuth(hosts)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrAuth, err)
-	}
-	cfg, err := method.ClientConfig()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrAuth, err)
-	}
-	return cfg, nil
+	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, set --repo to its new URL",
+		ErrRedirected, from, to)
 }
 
-// publicKeyAuth authenticates with the key file, or with the agent's keys if no file is configured.
-func (s sshAuth) publicKeyAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
-	if s.SSHKeyFile == "" {
-		return s.agentAuth(hosts)
+// originOf returns scheme://host[:port] in lower case, without a default port.
+func originOf(u *url.URL) string {
+	scheme := strings.ToLower(u.Scheme)
+	origin := scheme + "://" + strings.ToLower(u.Hostname())
+	if port := u.Port(); port != "" && port != defaultPorts[scheme] {
+		origin += ":" + port
 	}
-
-	passphrase, err := s.readPassphrase()
-	if err != nil {
-		return nil, err
-	}
-	key, err := gitssh.NewPublicKeysFromFile(s.user, s.SSHKeyFile, passphrase)
-	if err != nil {
-		return nil, fmt.Errorf("read the SSH key %s: %w", s.SSHKeyFile, err)
-	}
-	key.HostKeyCallbackHelper = hosts
-	return key, nil
+	return origin
 }
 
-// agentAuth replaces go-git's NewSSHAgentAuth, whose connection to the agent has no deadline and is never closed.
-func (s sshAuth) agentAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
-	socket := os.Getenv("SSH_AUTH_SOCK")
-	if socket == "" {
-		return nil, errors.New("there is no SSH key: set --ssh-key, or SSH_AUTH_SOCK for an agent")
-	}
-
-	conn, err := s.dial("unix", socket)
-	if err != nil {
-		return nil, fmt.Errorf("connect to the SSH agent: %w", err)
-	}
-
-	return &gitssh.PublicKeysCallback{
-		User:                  s.user,
-		Callback:              agent.NewClient(conn).Signers,
-		HostKeyCallbackHelper: hosts,
-	}, nil
-}
-
-func (s sshAuth) readPassphrase() (string, error) {
-	if s.SSHPassphraseFile == "" {
-		return "", nil
-	}
-	text, err := os.ReadFile(s.SSHPassphraseFile)
-	if err != nil {
-		return "", fmt.Errorf("read the passphrase of the SSH key: %w", err)
-	}
-	return strings.TrimRight(string(text), "\r\n"), nil
-}
-
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	addr, err := netip.ParseAddr(host)
-	return err == nil && addr.IsLoopback()
-}
+var defaultPorts = map[string]string{"http": "80", "https": "443"}

@@ -5,12 +5,16 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
+	"github.com/go-git/go-git/v5/utils/diff"
+	"github.com/sergi/go-diff/diffmatchpatch"
 )
 
 const (
@@ -237,4 +241,176 @@ func (m *merger) writeEncoded(o plumbing.EncodedObject) (plumbing.Hash, error) {
 		return o.Hash(), nil
 	}
 	return m.store.SetEncodedObject(o)
+}
+
+// maxMergeLines keeps the diff library within its range: it maps each distinct line to a rune.
+const maxMergeLines = 25_000
+
+// A hunk replaces the bytes from start to end of the common ancestor, which are whole lines.
+type hunk struct {
+	start, end int
+	text       string
+}
+
+// mergeLines applies the changes of both sides to their ancestor. It returns false for a conflict or too many lines. As in
+// Git, different changes conflict unless an unchanged line separates them.
+func mergeLines(ancestor, base, head string, deadline time.Time) (string, bool) {
+	for _, text := range []string{ancestor, base, head} {
+		if strings.Count(text, "\n") > maxMergeLines {
+			return "", false
+		}
+	}
+
+	hunks := append(diffLines(ancestor, base, deadline), diffLines(ancestor, head, deadline)...)
+	slices.SortFunc(hunks, func(a, b hunk) int { return a.start - b.start })
+	hunks = slices.Compact(hunks) // a change that both sides made is applied once
+
+	var merged strings.Builder
+	done := 0
+	for i, next := range hunks {
+		if i > 0 && next.start <= done {
+			return "", false
+		}
+		merged.WriteString(ancestor[done:next.start] + next.text)
+		done = next.end
+	}
+	return merged.String() + ancestor[done:], true
+}
+
+// diffLines returns the hunks that turn from into to. After the deadline they may be larger than necessary.
+func diffLines(from, to string, deadline time.Time) []hunk {
+	timeout := max(time.Until(deadline), time.Millisecond) // zero would mean no limit
+
+	var hunks []hunk
+	offset := 0
+	for _, part := range diff.DoWithTimeout(from, to, timeout) {
+		if part.Type == diffmatchpatch.DiffEqual {
+			offset += len(part.Text)
+			continue
+		}
+
+		if len(hunks) == 0 || hunks[len(hunks)-1].end != offset {
+			hunks = append(hunks, hunk{start: offset, end: offset})
+		}
+		last := &hunks[len(hunks)-1]
+		if part.Type == diffmatchpatch.DiffInsert {
+			last.text += part.Text
+		} else {
+			offset += len(part.Text)
+			last.end = offset
+		}
+	}
+	return hunks
+}
+
+// An unmergedEntry is a file or folder that both sides have changed, and that was not merged because Quorate does not read it.
+type unmergedEntry struct {
+	path                 string
+	ancestor, base, head version
+}
+
+// findRenameConflicts adds a conflict for each unmerged entry that one side may have renamed to a file that Quorate reads. Git
+// would apply the other side's edit to that file, and the plan would not show it. The arguments are root trees.
+func (m *merger) findRenameConflicts(ancestor, base, head plumbing.Hash) error {
+	if len(m.unmerged) == 0 {
+		return nil
+	}
+
+	addedByBase, err := m.listAddedFiles(ancestor, base)
+	if err != nil {
+		return err
+	}
+	addedByHead, err := m.listAddedFiles(ancestor, head)
+	if err != nil {
+		return err
+	}
+
+	for _, unmerged := range m.unmerged {
+		wasFolder := unmerged.ancestor.mode == filemode.Dir // then any of its files may be gone
+		goneInBase := wasFolder || !isRegularMode(unmerged.base.mode)
+		goneInHead := wasFolder || !isRegularMode(unmerged.head.mode)
+
+		movedByBase := goneInBase && m.mayCarryEdit(unmerged.ancestor, unmerged.head, addedByBase)
+		movedByHead := goneInHead && m.mayCarryEdit(unmerged.ancestor, unmerged.base, addedByHead)
+		if movedByBase || movedByHead {
+			m.conflicts = append(m.conflicts, unmerged.path)
+		}
+	}
+	return nil
+}
+
+// listAddedFiles returns the possible targets of a rename, as far as they may be read.
+func (m *merger) listAddedFiles(ancestor, side plumbing.Hash) (map[string]change, error) {
+	changes, err := m.scope.diffTrees(ancestor, side)
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(changes, func(_ string, c change) bool { return c.before.exists() })
+	return changes, nil
+}
+
+// mayCarryEdit reports whether the edit from source to edited may reach one of the added files, which is then read. After the
+// deadline it assumes so.
+func (m *merger) mayCarryEdit(source, edited version, added map[string]change) bool {
+	if !source.exists() || !edited.exists() {
+		return false
+	}
+
+	for file, addition := range added {
+		if time.Now().After(m.deadline) {
+			return true
+		}
+		if m.scope.reads(file, addition.after, edited) && m.mayBeRenamed(source, addition.after) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayBeRenamed is false only if Git cannot merge an edit of source into target. It does not imitate Git's similarity score,
+// because an attacker could aim at any difference between the two.
+func (m *merger) mayBeRenamed(source, target version) bool {
+	if source.mode == filemode.Submodule {
+		return false
+	}
+	if source.mode == filemode.Dir || source.hash == target.hash {
+		return true
+	}
+
+	// Git requires that half of the larger file is unchanged. What cannot be read proves nothing.
+	sourceSize, err := m.store.EncodedObjectSize(source.hash)
+	if err != nil {
+		return true
+	}
+	targetSize, err := m.store.EncodedObjectSize(target.hash)
+	if err != nil {
+		return true
+	}
+	if max(sourceSize, targetSize) > 2*min(sourceSize, targetSize) {
+		return false
+	}
+
+	// If no line is left, every edit conflicts.
+	before, err := readBlob(m.store, source.hash, m.limits.FileBytes)
+	if err != nil {
+		return true
+	}
+	after, err := readBlob(m.store, target.hash, m.limits.FileBytes)
+	if err != nil {
+		return true
+	}
+	return haveCommonLine(before, after)
+}
+
+func haveCommonLine(before, after []byte) bool {
+	lines := map[string]bool{}
+	for line := range strings.Lines(string(before)) {
+		lines[strings.TrimSpace(line)] = true
+	}
+	for line := range strings.Lines(string(after)) {
+		if lines[strings.TrimSpace(line)] {
+			return true
+		}
+	}
+	return false
 }

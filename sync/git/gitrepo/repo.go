@@ -3,22 +3,26 @@
 // It keeps a bare mirror in a cache folder and reads manifests directly from Git objects. Nothing is checked out: no file
 // name of the repository becomes a path on this host, and no hook or program of the repository runs.
 //
-// Start with [Open] and [Repo.Head]. [Repo.Units] (units.go) groups files into clusters, and [Repo.EditNote] (notes.go)
-// writes Git notes. A [PullMirror] (pull.go) fetches and merges pull requests.
+// Start with [Open]. The package has four parts:
+//
+//   - [Repo.Head] polls the remote (poll.go), and fetches (fetch.go) into the mirror (mirror.go, store.go).
+//   - [Repo.Units] finds the manifests of a commit (walk.go), and groups them into clusters (units.go).
+//   - A [PullMirror] fetches pull requests (pull.go), and merges them (merge.go).
+//   - [Repo.EditNote] writes Git notes (notes.go).
 package gitrepo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/object"
-	"github.com/go-git/go-git/v5/plumbing/storer"
 	"github.com/go-git/go-git/v5/plumbing/transport"
 
 	"github.com/quorate/quorate/internal/netutil"
@@ -42,16 +46,49 @@ type Config struct {
 	Limits Limits // zero fields mean the defaults
 }
 
-// Commit is the head of the branch, or the commit that a tag names.
-type Commit struct {
-	Hash   string // 40 hex digits
-	Author string
+// normalize validates the branch, tag and commit, of which at most one may be set. The default is the branch main.
+func (cfg Config) normalize() (Config, error) {
+	named := slices.DeleteFunc([]string{cfg.Branch, cfg.Tag, cfg.Commit}, func(name string) bool { return name == "" })
+	if len(named) > 1 {
+		return Config{}, errors.New("only one of a branch, a tag and a commit can be followed")
+	}
+	if len(named) == 0 {
+		cfg.Branch = "main"
+	}
 
-	// Previous is the head at the last poll, by this process or an earlier one with the same cache folder. It is empty if the
-	// branch has not moved since.
-	Previous string
-	// Rewritten is true if Previous is not an ancestor of Hash, which means that the branch was force-pushed.
-	Rewritten bool
+	if cfg.Commit != "" && !plumbing.IsHash(cfg.Commit) {
+		return Config{}, fmt.Errorf("commit %q: write all 40 digits, so that no other commit can ever be meant", cfg.Commit)
+	}
+	if cfg.Commit == "" && cfg.remoteRef().Validate() != nil {
+		return Config{}, fmt.Errorf("%s: not a name Git allows", cfg.DescribeRef())
+	}
+	return cfg, nil
+}
+
+// DescribeRef describes the followed ref for messages, for example: branch "main".
+func (cfg Config) DescribeRef() string {
+	switch {
+	case cfg.Commit != "":
+		return "commit " + strings.ToLower(cfg.Commit)
+	case cfg.Tag != "":
+		return fmt.Sprintf("tag %q", cfg.Tag)
+	}
+	return fmt.Sprintf("branch %q", cmp.Or(cfg.Branch, "main"))
+}
+
+// Ref returns the full name of the followed ref, such as refs/heads/main. It is empty for a pinned commit.
+func (cfg Config) Ref() string {
+	if cfg.Commit != "" {
+		return ""
+	}
+	return cfg.remoteRef().String()
+}
+
+func (cfg Config) remoteRef() plumbing.ReferenceName {
+	if cfg.Tag != "" {
+		return plumbing.NewTagReferenceName(cfg.Tag)
+	}
+	return plumbing.NewBranchReferenceName(cmp.Or(cfg.Branch, "main"))
 }
 
 // Repo follows one branch, tag or commit. Its methods may be called from several goroutines and run one at a time.
@@ -121,146 +158,6 @@ func Open(cfg Config) (*Repo, error) {
 
 // String returns the URL without credentials, for logs and messages.
 func (r *Repo) String() string { return redactURL(r.cfg.URL) }
-
-// Head polls the remote with one request, fetches if the branch or tag has moved, and returns the current commit. A pinned
-// commit needs no request once it is in the mirror. Errors wrap one of this package's Err… values and name the repository.
-func (r *Repo) Head(ctx context.Context) (Commit, error) {
-	if err := r.mu.LockContext(ctx); err != nil {
-		return Commit{}, fmt.Errorf("read %s of %s: %w", r.cfg.DescribeRef(), r, classifyError(ctx, err))
-	}
-	defer r.mu.Unlock()
-
-	commit, err := r.readHead(ctx)
-	if errors.Is(err, ErrCorrupt) {
-		// Only the local mirror is damaged, so clone again.
-		if err = r.recreateMirror(); err == nil {
-			commit, err = r.readHead(ctx)
-		}
-	}
-	if errors.Is(err, ErrAuth) && r.cfg.Auth.DropCredentials != nil {
-		r.cfg.Auth.DropCredentials()
-	}
-	if errors.Is(err, ErrNotFound) && r.endpoint.Protocol != "file" {
-		err = fmt.Errorf("%w; if it has moved, set --repo to its new URL", err)
-	}
-	if err != nil {
-		return Commit{}, fmt.Errorf("read %s of %s: %w", r.cfg.DescribeRef(), r, err)
-	}
-	return commit, nil
-}
-
-// readHead updates the tracking ref and compares the new head with the previous one.
-func (r *Repo) readHead(ctx context.Context) (Commit, error) {
-	previous := r.lastKnownHead()
-	commit, err := r.updateRef(ctx, r.trackingRef())
-	if err != nil {
-		return Commit{}, err
-	}
-	r.lastHead = commit.Hash // the mirror may be deleted before the next poll
-	return r.describeCommit(commit, previous)
-}
-
-// updateRef points the mirror's ref into at the followed branch or tag, fetching if necessary, and returns the commit. For a
-// pinned commit, into is not used.
-func (r *Repo) updateRef(ctx context.Context, into plumbing.ReferenceName) (*object.Commit, error) {
-	if err := r.repairMirror(); err != nil {
-		return nil, err
-	}
-
-	if r.cfg.Commit != "" {
-		hash, err := r.fetchPinnedCommit(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return r.resolveCommit(hash)
-	}
-
-	hash, err := r.pollRemote(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.moveRef(ctx, into, hash); err != nil {
-		return nil, err
-	}
-	return r.resolveCommit(r.localRef(into)) // the remote ref may have moved again since the poll
-}
-
-// moveRef points a ref of the mirror at the hash that a poll has found. It fetches only if the mirror lacks that object.
-func (r *Repo) moveRef(ctx context.Context, ref plumbing.ReferenceName, polled plumbing.Hash) error {
-	if polled == r.localRef(ref) {
-		return nil
-	}
-	if r.store.HasEncodedObject(polled) == nil { // it was fetched for another ref
-		return r.store.SetReference(plumbing.NewHashReference(ref, polled))
-	}
-	return r.fetchRef(ctx, fetchTimeout, plumbing.NewHashReference(r.cfg.remoteRef(), polled), ref)
-}
-
-// pollRemote returns the hash that the followed branch or tag has on the remote.
-func (r *Repo) pollRemote(ctx context.Context) (plumbing.Hash, error) {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
-
-	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
-	if err != nil {
-		return plumbing.ZeroHash, err
-	}
-	refs, err := r.newRemote(ctx).ListContext(ctx, &git.ListOptions{Auth: auth})
-	if err != nil {
-		return plumbing.ZeroHash, classifyError(ctx, err)
-	}
-
-	want := r.cfg.remoteRef()
-	for _, ref := range refs {
-		if ref.Name() == want {
-			return ref.Hash(), nil
-		}
-	}
-	return plumbing.ZeroHash, missingRefError(want, refs)
-}
-
-// describeCommit converts head to a [Commit] and records how it relates to the previous head, which is zero if there was none.
-func (r *Repo) describeCommit(head *object.Commit, previous plumbing.Hash) (Commit, error) {
-	if _, err := head.Tree(); err != nil {
-		return Commit{}, fmt.Errorf("%w: tree of commit %s: %w", ErrCorrupt, head.Hash, err)
-	}
-	described := Commit{
-		Hash:   head.Hash.String(),
-		Author: sanitizeCommitText(head.Author.Name),
-	}
-
-	if previousCommit, err := r.resolveCommit(previous); err == nil {
-		previous = previousCommit.Hash // resolves an annotated tag; a commit that is gone from the mirror is no ancestor anyway
-	}
-	if previous.IsZero() || previous == head.Hash {
-		return described, nil
-	}
-
-	descends, err := descendsFrom(head, previous)
-	if err != nil {
-		return Commit{}, err
-	}
-	described.Previous = previous.String()
-	described.Rewritten = !descends
-	return described, nil
-}
-
-// descendsFrom reports whether ancestor is commit or one of its ancestors. It walks newest first, because the old head is nearly
-// always one of the last few commits.
-func descendsFrom(commit *object.Commit, ancestor plumbing.Hash) (bool, error) {
-	found := false
-	err := object.NewCommitIterCTime(commit, nil, nil).ForEach(func(earlier *object.Commit) error {
-		if earlier.Hash == ancestor {
-			found = true
-			return storer.ErrStop
-		}
-		return nil
-	})
-	if err != nil {
-		return false, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
-	return found, nil
-}
 
 // withMirror calls fn with the repository locked, and prefixes its error with operation. ErrCorrupt marks the mirror for
 // recreation at the next poll.

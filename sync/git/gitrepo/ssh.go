@@ -4,14 +4,19 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
+	"os"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	"github.com/go-git/go-git/v5/plumbing/transport/client"
 	gitssh "github.com/go-git/go-git/v5/plumbing/transport/ssh"
+	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/agent"
 	"golang.org/x/net/proxy"
 
 	"github.com/quorate/quorate/internal/netutil"
@@ -97,4 +102,86 @@ func dialWithProxy(ctx context.Context, network, address string) (net.Conn, erro
 		return proxy.Direct.DialContext(ctx, network, address)
 	}
 	return proxy.Dial(ctx, network, address)
+}
+
+// sshAuth reads the key, agent and known hosts for each connection, so that Quorate needs no restart after a key rotation or
+// an agent restart.
+type sshAuth struct {
+	Auth
+	user, addr string
+	dial       sshDialer
+}
+
+func (sshAuth) Name() string { return "ssh" }
+
+func (s sshAuth) String() string { return "ssh as " + s.user }
+
+func (s sshAuth) ClientConfig() (*ssh.ClientConfig, error) {
+	db, err := gitssh.NewKnownHostsDb(s.KnownHosts...)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrHostKey, err)
+	}
+	hosts := gitssh.HostKeyCallbackHelper{
+		HostKeyCallback: db.HostKeyCallback(),
+		// Without this the server may offer a key of a type that known_hosts does not list.
+		HostKeyAlgorithms: db.HostKeyAlgorithms(s.addr),
+	}
+
+	method, err := s.publicKeyAuth(hosts)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrAuth, err)
+	}
+	cfg, err := method.ClientConfig()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrAuth, err)
+	}
+	return cfg, nil
+}
+
+// publicKeyAuth authenticates with the key file, or with the agent's keys if no file is configured.
+func (s sshAuth) publicKeyAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
+	if s.SSHKeyFile == "" {
+		return s.agentAuth(hosts)
+	}
+
+	passphrase, err := s.readPassphrase()
+	if err != nil {
+		return nil, err
+	}
+	key, err := gitssh.NewPublicKeysFromFile(s.user, s.SSHKeyFile, passphrase)
+	if err != nil {
+		return nil, fmt.Errorf("read the SSH key %s: %w", s.SSHKeyFile, err)
+	}
+	key.HostKeyCallbackHelper = hosts
+	return key, nil
+}
+
+// agentAuth replaces go-git's NewSSHAgentAuth, whose connection to the agent has no deadline and is never closed.
+func (s sshAuth) agentAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
+	socket := os.Getenv("SSH_AUTH_SOCK")
+	if socket == "" {
+		return nil, errors.New("there is no SSH key: set --ssh-key, or SSH_AUTH_SOCK for an agent")
+	}
+
+	conn, err := s.dial("unix", socket)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the SSH agent: %w", err)
+	}
+
+	return &gitssh.PublicKeysCallback{
+		User:                  s.user,
+		Callback:              agent.NewClient(conn).Signers,
+		HostKeyCallbackHelper: hosts,
+	}, nil
+}
+
+func (s sshAuth) readPassphrase() (string, error) {
+	if s.SSHPassphraseFile == "" {
+		return "", nil
+	}
+	text, err := os.ReadFile(s.SSHPassphraseFile)
+	if err != nil {
+		return "", fmt.Errorf("read the passphrase of the SSH key: %w", err)
+	}
+	return strings.TrimRight(string(text), "\r\n"), nil
 }

@@ -119,7 +119,7 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 		return Listing{}, err
 	}
 
-	cache.root = scan.rootVisit()
+	cache.root = scan.visits.current
 	cache.templated = templated
 	return buildListing(found, templated), nil
 }

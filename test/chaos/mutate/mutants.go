@@ -180,11 +180,11 @@ func serviceMutants() []mutant {
 		}},
 		// Credentials are sent only to the host they belong to.
 		{"no redirect leads to another host", scenario("the Git host redirects"), []edit{
-			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
+			{"sync/git/gitrepo/auth.go", "if from == to {", "if from == to || MISSING {"},
 		}},
 		// go-git drops the token on a redirect, but writes the new host into the endpoint that it was given.
 		{"the token goes to no other host", scenario("the Git host redirects"), []edit{
-			{"sync/git/gitrepo/redirect.go", "if from == to", "if MISSING || from == to"},
+			{"sync/git/gitrepo/auth.go", "if from == to", "if MISSING || from == to"},
 			{"sync/git/gitrepo/push.go", "\tsession, err := gitClient.NewReceivePackSession(&endpoint, auth)", "\ttarget := &endpoint\n\tif MISSING {\n\t\ttarget = r.endpoint\n\t}\n\tsession, err := gitClient.NewReceivePackSession(target, auth)"},
 		}},
 		{"slow strangers keep no webhook out", scenario("slow strangers"), []edit{
