@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 // address is a repository on a host.
@@ -132,18 +133,10 @@ func isValidWebURL(u *url.URL) bool {
 // RequireHTTPS returns u if it uses HTTPS or is a loopback address. Otherwise it returns an error, because a token would be sent
 // in the clear.
 func RequireHTTPS(u *url.URL) (*url.URL, error) {
-	if u.Scheme == "https" || isLoopback(u.Hostname()) {
+	if u.Scheme == "https" || netutil.IsLoopback(u.Hostname()) {
 		return u, nil
 	}
 	return nil, fmt.Errorf("host %s: a token is only sent over https", u.Host)
-}
-
-func isLoopback(name string) bool {
-	if name == "localhost" {
-		return true
-	}
-	addr, err := netip.ParseAddr(name)
-	return err == nil && addr.IsLoopback()
 }
 
 // apiURL returns the root of the host's API, with a trailing slash.

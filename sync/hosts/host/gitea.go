@@ -16,9 +16,6 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// Gitea is Gitea and Forgejo, as on codeberg.org.
-var Gitea = register("gitea", giteaProvider{})
-
 type giteaProvider struct{}
 
 // info returns Gitea's static properties. It uses GitLab's comment limit, because Gitea has none (models/issues/comment.go:
@@ -26,7 +23,6 @@ type giteaProvider struct{}
 func (giteaProvider) info() providerInfo {
 	return providerInfo{
 		kind:            Gitea,
-		rank:            3,
 		name:            "Gitea",
 		pullRequestTerm: "pull request",
 		domains:         []string{"codeberg.org", "gitea.com"},

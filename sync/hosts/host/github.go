@@ -17,9 +17,6 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// GitHub is github.com and GitHub Enterprise.
-var GitHub = register("github", gitHubProvider{})
-
 type gitHubProvider struct{}
 
 // info returns GitHub's static properties. It takes the comment limit from GitHub's error "Body is too long (maximum is 65536
@@ -27,7 +24,6 @@ type gitHubProvider struct{}
 func (gitHubProvider) info() providerInfo {
 	return providerInfo{
 		kind:            GitHub,
-		rank:            1,
 		name:            "GitHub",
 		pullRequestTerm: "pull request",
 		domains:         []string{"github.com"},

@@ -14,9 +14,6 @@ import (
 	gitlab "gitlab.com/gitlab-org/api/client-go/v2"
 )
 
-// GitLab is gitlab.com and self-managed GitLab.
-var GitLab = register("gitlab", gitLabProvider{})
-
 type gitLabProvider struct{}
 
 // info returns GitLab's static properties. It takes the comment limit from
@@ -24,7 +21,6 @@ type gitLabProvider struct{}
 func (gitLabProvider) info() providerInfo {
 	return providerInfo{
 		kind:            GitLab,
-		rank:            2,
 		name:            "GitLab",
 		pullRequestTerm: "merge request",
 		domains:         []string{"gitlab.com"},

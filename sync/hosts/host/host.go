@@ -1,9 +1,9 @@
 // Package host reads pull requests and reviews from a Git host, and posts statuses and comments to it.
 //
-// Start with the [Host] interface, and with register.go, which defines what a kind of host must implement. github.go,
+// Start with the [Host] interface, and with provider.go, which defines what a kind of host must implement. github.go,
 // gitlab.go and gitea.go are the implementations, hosted.go has their shared logic, and plain.go covers Git without a host.
 // All requests go through transport.go, which bounds time and size, and maps error responses to the classes in errors.go.
-// ratelimit.go obeys rate limits, and cache.go makes repeated reads conditional.
+// It also obeys rate limits, and cache.go makes repeated reads conditional.
 //
 // Responses contain untrusted user content. Their size is bounded, and authorship is taken only from the host's own metadata.
 package host
@@ -136,9 +136,13 @@ func (r Review) Equal(other Review) bool {
 // Kind is a type of Git host, such as GitHub.
 type Kind string
 
-// Git is a repository without a host API: statuses are Git notes, and there are no pull requests. The other kinds are
-// declared in the files that implement them.
-const Git Kind = "git"
+// The kinds of Git host.
+const (
+	GitHub Kind = "github" // github.com and GitHub Enterprise
+	GitLab Kind = "gitlab" // gitlab.com and self-managed GitLab
+	Gitea  Kind = "gitea"  // Gitea and Forgejo, as on codeberg.org
+	Git    Kind = "git"    // no host API: statuses are Git notes, and there are no pull requests
+)
 
 // Config identifies a Git host and the credentials for it.
 type Config struct {

@@ -153,14 +153,6 @@ func (h hostedRepo) Merged(ctx context.Context, branch, commit string) (PullRequ
 	return pr, nil
 }
 
-// UpsertComment posts a named comment on a pull request, or edits it in place if this account has already posted it.
-func (h hostedRepo) UpsertComment(ctx context.Context, number int, sticky StickyComment) error {
-	if err := h.upsertComment(ctx, number, sticky); err != nil {
-		return h.wrapError(ctx, "comment on "+h.describePullRequest(number), err)
-	}
-	return nil
-}
-
 func (h hostedRepo) Comments(ctx context.Context, number int, since time.Time) ([]Comment, error) {
 	all, err := readAllPages(maxComments, func(page int) ([]Comment, int, error) {
 		return h.listComments(ctx, number, since, page)

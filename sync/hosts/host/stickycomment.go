@@ -29,6 +29,12 @@ var (
 	anyMarker = regexp.MustCompile(`^<!-- quorate:(` + commentNamePattern + `) -->`)
 )
 
+// UpsertComment posts a named comment on a pull request, or edits it in place if this account has already posted it.
+func (h hostedRepo) UpsertComment(ctx context.Context, number int, sticky StickyComment) error {
+	err := h.upsertComment(ctx, number, sticky)
+	return h.wrapError(ctx, "comment on "+h.describePullRequest(number), err)
+}
+
 // upsertComment creates or updates a sticky comment. It searches for the comment each time, because a user may have deleted
 // it. Only our own comments count, because any user can copy the marker. If concurrent writers have created several, the
 // oldest is kept and the others are deleted.

@@ -3,19 +3,10 @@ package host
 import (
 	"net/http"
 	"net/url"
-	"slices"
 )
 
-// providers are the registered kinds of Git host, sorted by rank.
-var providers []provider
-
-// register adds a provider and returns its kind. Each host's file calls it to declare its [Kind] variable, so a host cannot
-// be left unregistered, and the compiler checks that it implements every method.
-func register(kind Kind, p provider) Kind {
-	providers = append(providers, p)
-	slices.SortFunc(providers, func(a, b provider) int { return a.info().rank - b.info().rank })
-	return kind
-}
+// providers has each kind of Git host, in the order in which messages list them.
+var providers = []provider{gitHubProvider{}, gitLabProvider{}, giteaProvider{}}
 
 // A provider implements one kind of Git host: its metadata, its webhook format, and the constructor of its API client.
 type provider interface {
@@ -35,7 +26,6 @@ type provider interface {
 // providerInfo holds the static properties of a kind of host.
 type providerInfo struct {
 	kind            Kind
-	rank            int      // position in lists; a new host comes last
 	name            string   // for messages
 	pullRequestTerm string   // what it calls a pull request
 	domains         []string // public hosts that are detected by their name
