@@ -27,14 +27,11 @@ func observeAPIAddresses(ctx context.Context, o *discovery) error {
 		return nil
 	}
 
-	pages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
+	interfaces, err := o.describeInterfaces(ctx, &ec2.DescribeNetworkInterfacesInput{
 		Filters: []ec2types.Filter{
 			awsapi.Filter("vpc-id", aws.ToString(balancer.VpcId)),
 			awsapi.Filter("interface-type", "network_load_balancer"),
 		},
-	})
-	interfaces, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
-		return p.NetworkInterfaces
 	})
 	if err != nil {
 		return fmt.Errorf("list the network interfaces of load balancer %s: %w", aws.ToString(balancer.LoadBalancerName), err)

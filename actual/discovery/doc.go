@@ -9,6 +9,6 @@
 // are joined, so each is wrapped where the call is made, with what was being read.
 //
 // Values are canonical, so they can be compared for equality: slices are sorted, prefixes are masked and AWS's own tags are
-// removed. A resource belongs to the cluster if it has both of the ownership tags that kops writes (owns.go). Two resources
+// removed. A resource belongs to the cluster if it has both of the ownership tags that kops writes (ownership.go). Two resources
 // with the same name are an error; the package never guesses which one is in use.
 package discovery

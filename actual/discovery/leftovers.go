@@ -10,7 +10,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
-	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -55,24 +54,12 @@ func observeLeftovers(ctx context.Context, o *discovery) error {
 func (o *discovery) observeVPCContents(ctx context.Context, vpcs []string) error {
 	inVPCs := []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}
 
-	interfacePages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
-		Filters:    inVPCs,
-		MaxResults: page1000,
-	})
-	interfaces, err := awsapi.CollectPages(ctx, interfacePages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
-		return p.NetworkInterfaces
-	})
+	interfaces, err := o.describeInterfaces(ctx, &ec2.DescribeNetworkInterfacesInput{Filters: inVPCs, MaxResults: page1000})
 	if err != nil {
 		return fmt.Errorf("list the network interfaces in %s: %w", strings.Join(vpcs, ", "), err)
 	}
 
-	groupPages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
-		Filters:    inVPCs,
-		MaxResults: page1000,
-	})
-	groups, err := awsapi.CollectPages(ctx, groupPages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
-		return p.SecurityGroups
-	})
+	groups, err := o.describeSecurityGroups(ctx, inVPCs...)
 	if err != nil {
 		return fmt.Errorf("list the security groups in %s: %w", strings.Join(vpcs, ", "), err)
 	}
@@ -80,6 +67,13 @@ func (o *discovery) observeVPCContents(ctx context.Context, vpcs []string) error
 	o.leftoverCandidates.interfaces = interfaces
 	o.leftoverCandidates.groups = groups
 	return nil
+}
+
+func (o *discovery) describeInterfaces(ctx context.Context, in *ec2.DescribeNetworkInterfacesInput) ([]ec2types.NetworkInterface, error) {
+	pages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, in)
+	return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
+		return p.NetworkInterfaces
+	})
 }
 
 // vpcIDs returns the sorted IDs of the observed VPCs, and of the VPCs of the observed subnets.
@@ -206,7 +200,7 @@ func (o *discovery) addLeftoverInterfaces() {
 			o.addBlockingLeftover(found, "it is no longer used ("+description+"); delete it")
 		case !isBalancer:
 			o.addBlockingLeftover(found, "it holds an address in the cluster's network ("+description+"); delete what it belongs to")
-		case !o.balancerExists(balancer):
+		case o.findBalancerARN(balancer) == "":
 			o.addBlockingLeftover(found, "it belongs to the load balancer "+balancer+", and AWS removes it when that is deleted")
 		}
 	}
@@ -231,10 +225,13 @@ func (o *discovery) ownsResource(id string) bool {
 	return resource != nil && topology.OwnershipOf(resource) == topology.Owned
 }
 
-// balancerExists reports whether a load balancer still exists. name has the form "net/NAME/ID", as in the description of a
-// network interface.
-func (o *discovery) balancerExists(name string) bool {
-	return slices.ContainsFunc(o.loadBalancers.found, func(l elbtypes.LoadBalancer) bool {
-		return strings.HasSuffix(aws.ToString(l.LoadBalancerArn), "/"+name)
-	})
+// findBalancerARN returns the ARN of a load balancer, or "" if it no longer exists. name has the form "net/NAME/ID", as in the
+// description of a network interface.
+func (o *discovery) findBalancerARN(name string) string {
+	for _, balancer := range o.loadBalancers.found {
+		if arn := aws.ToString(balancer.LoadBalancerArn); strings.HasSuffix(arn, "/"+name) {
+			return arn
+		}
+	}
+	return ""
 }

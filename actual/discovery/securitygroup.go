@@ -14,13 +14,7 @@ import (
 
 func observeSecurityGroups(ctx context.Context, o *discovery) error {
 	describe := func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
-		pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
-			Filters:    filters,
-			MaxResults: page1000,
-		})
-		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
-			return p.SecurityGroups
-		})
+		return o.describeSecurityGroups(ctx, filters...)
 	}
 	idOf := func(group ec2types.SecurityGroup) *string { return group.GroupId }
 
@@ -31,6 +25,11 @@ func observeSecurityGroups(ctx context.Context, o *discovery) error {
 
 	o.securityGroups = groups
 	return nil
+}
+
+func (o *discovery) describeSecurityGroups(ctx context.Context, filters ...ec2types.Filter) ([]ec2types.SecurityGroup, error) {
+	pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{Filters: filters, MaxResults: page1000})
+	return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 }
 
 // convertSecurityGroups adds the groups that the cluster owns or the manifest names by ID to the observed resources. It also

@@ -167,22 +167,19 @@ func (s userSearch) addInstances(ctx context.Context) error {
 			continue
 		}
 
-		pages := ec2.NewDescribeInstancesPaginator(s.clients.EC2, &ec2.DescribeInstancesInput{
+		instances, err := awsapi.Instances(ctx, s.clients.EC2, &ec2.DescribeInstancesInput{
 			Filters: []ec2types.Filter{
 				awsapi.Filter("iam-instance-profile.arn", aws.ToString(profile.Arn)),
 				awsapi.Filter("instance-state-name", "pending", "running", "stopping", "stopped"),
 			},
 			MaxResults: page1000,
 		})
-		reservations, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstancesOutput) []ec2types.Reservation { return p.Reservations })
 		if err != nil {
 			return err
 		}
 
-		for _, reservation := range reservations {
-			for _, instance := range reservation.Instances {
-				s.add(ref, aws.ToString(instance.InstanceId))
-			}
+		for _, instance := range instances {
+			s.add(ref, aws.ToString(instance.InstanceId))
 		}
 	}
 	return nil
@@ -194,12 +191,9 @@ func (s userSearch) addInterfaces(ctx context.Context) error {
 	inGroups := s.filterUnwanted(topology.KindSecurityGroup, "group-id")
 
 	for _, filter := range slices.Concat(inSubnets, inGroups) {
-		pages := ec2.NewDescribeNetworkInterfacesPaginator(s.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
+		interfaces, err := s.describeInterfaces(ctx, &ec2.DescribeNetworkInterfacesInput{
 			Filters:    []ec2types.Filter{filter},
 			MaxResults: page1000,
-		})
-		interfaces, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
-			return p.NetworkInterfaces
 		})
 		if err != nil {
 			return err
@@ -233,10 +227,8 @@ func (s userSearch) identifyOwner(eni ec2types.NetworkInterface) string {
 // identifyBalancer returns the AWS ID of a load balancer, or "" if it has been deleted: its interfaces outlive it by minutes. name
 // is "net/NAME/ID", "app/NAME/ID", or that of a Classic load balancer.
 func (s userSearch) identifyBalancer(name string) string {
-	for _, balancer := range s.loadBalancers.found {
-		if arn := aws.ToString(balancer.LoadBalancerArn); strings.HasSuffix(arn, "/"+name) {
-			return arn
-		}
+	if arn := s.findBalancerARN(name); arn != "" {
+		return arn
 	}
 	if strings.HasPrefix(name, "net/") {
 		return ""
@@ -261,13 +253,7 @@ func (s userSearch) addSecurityGroups(ctx context.Context) error {
 	byEgress := s.filterUnwanted(topology.KindSecurityGroup, "egress.ip-permission.group-id")
 
 	for _, filter := range slices.Concat(byIngress, byEgress) {
-		pages := ec2.NewDescribeSecurityGroupsPaginator(s.clients.EC2, &ec2.DescribeSecurityGroupsInput{
-			Filters:    []ec2types.Filter{filter},
-			MaxResults: page1000,
-		})
-		groups, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
-			return p.SecurityGroups
-		})
+		groups, err := s.describeSecurityGroups(ctx, filter)
 		if err != nil {
 			return err
 		}
