@@ -63,11 +63,11 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error 
 		_, err := e.gate.PermitChange(ctx, a.Group, a.What)
 		return err
 	case action.AwaitTakeover:
-		return e.resources.Takeovers.Await(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
+		return e.resources.Takeovers.Check(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
 	case action.AwaitCapacity:
 		return e.recorder.await(ctx, func(s *rollout.State) condition.Condition { return s.Removals.AwaitCapacity(a.Group) })
 	case action.AwaitVolumeGrowth:
-		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())
+		return e.resources.CheckVolumeGrowth(ctx, a.Change, e.in.Have())
 	}
 	return e.writeWithinLimit(ctx, a, out)
 }

@@ -36,7 +36,7 @@ func (c cloud) detach(ctx context.Context, group, instance string) error {
 		InstanceIds:                    []string{instance},
 		ShouldDecrementDesiredCapacity: aws.Bool(false),
 	})
-	return resource.WaitIfBusy(err, resource.GroupBusy)
+	return resource.RequeueIfBusy(err, resource.GroupBusy)
 }
 
 // setProtection sets the scale-in protection of up to [awsapi.MaxProtectedInstances] instances. It returns a [*condition.WaitError] if
@@ -52,7 +52,7 @@ func (c cloud) setProtection(ctx context.Context, group string, instances []stri
 	if hasExtraInstance || awscall.Code(err) == "ValidationError" {
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the instances of "+group+" have changed"))
 	}
-	return resource.WaitIfBusy(err, resource.GroupBusy)
+	return resource.RequeueIfBusy(err, resource.GroupBusy)
 }
 
 // terminateInEC2 terminates an instance through EC2, which does not wait for lifecycle hooks or load balancers.
@@ -88,7 +88,7 @@ func (c cloud) resize(ctx context.Context, group string, sizes groupSizes) error
 		MaxSize:              sizes.maxSize,
 		DesiredCapacity:      sizes.desired,
 	})
-	return resource.WaitIfBusy(err, resource.GroupBusy)
+	return resource.RequeueIfBusy(err, resource.GroupBusy)
 }
 
 // deleteGroup deletes a group, and returns a [*condition.WaitError] until AWS has terminated its instances. It reads the group
@@ -137,7 +137,7 @@ func (c cloud) completeHook(ctx context.Context, group, hook, instance string) e
 	if awscall.Code(err) == "ValidationError" && strings.Contains(awscall.Message(err), "No active Lifecycle Action") {
 		return nil // another handler has completed the hook, or it has timed out
 	}
-	return resource.WaitIfBusy(err, resource.GroupBusy)
+	return resource.RequeueIfBusy(err, resource.GroupBusy)
 }
 
 // deregister removes an instance from a target group or a Classic load balancer. id is the ARN of the target group, or the
@@ -157,7 +157,7 @@ func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance 
 	if awscall.Code(err) == "InvalidInstance" {
 		return nil // the instance has already left the Classic load balancer
 	}
-	return resource.WaitIfBusy(err, resource.BalancerBusy)
+	return resource.RequeueIfBusy(err, resource.BalancerBusy)
 }
 
 // A RefusedError says that AWS has refused a call for a node that was out of service, as when IAM denies its termination. The node has

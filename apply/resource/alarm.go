@@ -65,7 +65,7 @@ func (a alarms) checkNameAvailable(ctx context.Context, want topology.Alarm) err
 
 	tags, err := a.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: arn})
 	if err != nil {
-		return WaitIfBusy(err, resourceNotPropagated)
+		return RequeueIfBusy(err, resourceNotPropagated)
 	}
 	if !slices.ContainsFunc(tags.Tags, func(t cwtypes.Tag) bool { return isOwnershipTag(a.cluster, t.Key, t.Value) }) {
 		return foreignNameError(want.Ref(), errors.New("CloudWatch has an alarm of that name"))

@@ -120,7 +120,7 @@ func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (
 		return "", condition.Wait(NotVisibleYet("the new instance profile or launch template"))
 	}
 	if err != nil {
-		return "", WaitIfBusy(err, NotVisibleYet("a resource that the group needs"))
+		return "", RequeueIfBusy(err, NotVisibleYet("a resource that the group needs"))
 	}
 	return want.Name, nil
 }

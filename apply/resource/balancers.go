@@ -46,5 +46,5 @@ func (b Balancers) Register(ctx context.Context, ref topology.Ref, instance stri
 			Targets:        []elbtypes.TargetDescription{{Id: &instance}},
 		})
 	}
-	return WaitIfBusy(err, BalancerBusy)
+	return RequeueIfBusy(err, BalancerBusy)
 }

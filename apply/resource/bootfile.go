@@ -152,15 +152,15 @@ func (b BootFiles) writeForLatest(ctx context.Context, want topology.Resource) e
 	return b.writeFiles(ctx, ids, group.BootFiles)
 }
 
-// waitForContent returns the wait error for a file or user data whose content cannot be rendered yet.
-func waitForContent(why string) error {
+// contentUnknownError returns the wait error for a file or user data whose content cannot be rendered yet.
+func contentUnknownError(why string) error {
 	return condition.WaitIdle(condition.Of(condition.ContentUnknown, "why", why))
 }
 
 // checkBootFilesKnown returns a wait error if want is a group whose boot files cannot be rendered yet.
 func checkBootFilesKnown(want topology.Resource) error {
 	if group, ok := want.(topology.AutoScalingGroup); ok && group.BootFilesPending != "" {
-		return waitForContent(group.BootFilesPending)
+		return contentUnknownError(group.BootFilesPending)
 	}
 	return nil
 }

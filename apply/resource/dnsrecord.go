@@ -107,7 +107,7 @@ func (d dnsRecords) desiredRecordSet(ctx context.Context, t task[topology.DNSRec
 		set.AliasTarget, err = d.aliasTarget(ctx, t.want.Alias.Kind, *balancer)
 		if err != nil {
 			err = fmt.Errorf("find the DNS name of %s: %w", t.want.Alias, err)
-			return "", dnstypes.ResourceRecordSet{}, WaitIfBusy(err, NotVisibleYet("the new load balancer"))
+			return "", dnstypes.ResourceRecordSet{}, RequeueIfBusy(err, NotVisibleYet("the new load balancer"))
 		}
 		return zone, set, nil
 	}

@@ -23,7 +23,7 @@ func setELBTags(ctx context.Context, api elbTagger, arn string, tags tagChange) 
 	if len(tags.set) > 0 {
 		_, err := api.AddTags(ctx, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)})
 		if err != nil {
-			return WaitIfBusy(err, resourceNotPropagated)
+			return RequeueIfBusy(err, resourceNotPropagated)
 		}
 	}
 
@@ -31,7 +31,7 @@ func setELBTags(ctx context.Context, api elbTagger, arn string, tags tagChange) 
 		return nil
 	}
 	_, err := api.RemoveTags(ctx, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop})
-	return WaitIfBusy(err, resourceNotPropagated)
+	return RequeueIfBusy(err, resourceNotPropagated)
 }
 
 func (e env) tagELB(ctx context.Context, arn string, tags tagChange) error {
@@ -54,7 +54,7 @@ func (e env) adoptELB(ctx context.Context, ref topology.Ref, arn *string, confli
 func getELBTag(ctx context.Context, api elbTagger, arn, key string) (string, error) {
 	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{arn}})
 	if err != nil {
-		return "", WaitIfBusy(err, resourceNotPropagated)
+		return "", RequeueIfBusy(err, resourceNotPropagated)
 	}
 
 	for _, d := range out.TagDescriptions {

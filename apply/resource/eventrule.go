@@ -98,7 +98,7 @@ func (r eventRules) putRule(ctx context.Context, want topology.EventRule, tags t
 		Tags:         eventTags(tags),
 	})
 	if err != nil {
-		return "", WaitIfBusy(err, ruleBusy)
+		return "", RequeueIfBusy(err, ruleBusy)
 	}
 	return aws.ToString(out.RuleArn), nil
 }

@@ -66,7 +66,7 @@ func (g Groups) Suspend(ctx context.Context, group string, processes []string) e
 	}
 
 	_, err := g.api.SuspendProcesses(ctx, &autoscaling.SuspendProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // Resume resumes scaling processes. It makes no call for an empty list, which would mean all of them.
@@ -76,7 +76,7 @@ func (g Groups) Resume(ctx context.Context, group string, processes []string) er
 	}
 
 	_, err := g.api.ResumeProcesses(ctx, &autoscaling.ResumeProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // ActiveInstances returns the instances that count towards the group's capacity: all that are not in the warm pool, terminating
@@ -98,7 +98,7 @@ const (
 func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
 	err := awsapi.ForEachBatch(groupTags(group, tags.set, propagate), awsapi.MaxGroupTagChanges, func(batch []asgtypes.Tag) error {
 		_, err := g.api.CreateOrUpdateTags(ctx, &autoscaling.CreateOrUpdateTagsInput{Tags: batch})
-		return WaitIfBusy(err, GroupBusy)
+		return RequeueIfBusy(err, GroupBusy)
 	})
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, pr
 	}
 	return awsapi.ForEachBatch(removed, awsapi.MaxGroupTagChanges, func(batch []asgtypes.Tag) error {
 		_, err := g.api.DeleteTags(ctx, &autoscaling.DeleteTagsInput{Tags: batch})
-		return WaitIfBusy(err, GroupBusy)
+		return RequeueIfBusy(err, GroupBusy)
 	})
 }
 
@@ -138,7 +138,7 @@ func (g Groups) SetMinSize(ctx context.Context, group topology.AutoScalingGroup,
 	}
 
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // DetachClassic detaches a Classic load balancer from all groups of the cluster. It lists the groups in AWS, because a group may
@@ -159,7 +159,7 @@ func (g Groups) DetachClassic(ctx context.Context, name string) error {
 			LoadBalancerNames:    []string{name},
 		})
 		if err != nil {
-			return WaitIfBusy(err, GroupBusy)
+			return RequeueIfBusy(err, GroupBusy)
 		}
 	}
 	return nil
@@ -176,7 +176,7 @@ func (g Groups) Unpin(ctx context.Context, group string) error {
 	if _, isDenied := awscall.DeniedAction(err); isDenied || IsTemplateRefused(err) {
 		return nil // following $Latest is optional, and the group may be unable to launch it
 	}
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // setVersionInput returns the request that sets a group to the given version of its current launch template. It preserves the

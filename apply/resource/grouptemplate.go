@@ -164,7 +164,7 @@ func (c *Client) FollowLatest(ctx context.Context, group topology.AutoScalingGro
 		return condition.Wait(NotVisibleYet("the new version of the template"))
 	}
 	if err != nil {
-		return WaitIfBusy(err, GroupBusy)
+		return RequeueIfBusy(err, GroupBusy)
 	}
 
 	return c.BootFiles.writeFiles(ctx, ids, group.BootFiles)

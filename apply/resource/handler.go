@@ -131,11 +131,11 @@ func (h handler[T]) runCreate(ctx context.Context, want topology.Resource, known
 		t.ids[want.Ref()] = t.id
 	}
 	if err != nil {
-		return t.changedIDs(known), h.waitIfNotReady(err)
+		return t.changedIDs(known), h.requeueIfNotReady(err)
 	}
 
 	err = h.finishCreate(ctx, t)
-	return t.changedIDs(known), h.waitIfNotReady(err)
+	return t.changedIDs(known), h.requeueIfNotReady(err)
 }
 
 // finishCreate sets the fields that the create call cannot set.
@@ -202,14 +202,14 @@ func (h handler[T]) runUpdate(ctx context.Context, change diff.Change, known top
 	t.id = aws.ToString(t.idOf(want.Ref()))
 
 	err = h.updateChangedFields(ctx, t)
-	return t.changedIDs(known), h.waitIfNotReady(err)
+	return t.changedIDs(known), h.requeueIfNotReady(err)
 }
 
 // updateChangedFields updates the tags, and then runs the updaters of the changed fields until one fails.
 func (h handler[T]) updateChangedFields(ctx context.Context, t task[T]) error {
 	if tags := tagChangeOf(t.change); h.updateTags != nil && !tags.isEmpty() {
 		if err := h.updateTags(ctx, t.id, tags); err != nil {
-			return WaitIfBusy(err, resourceNotPropagated)
+			return RequeueIfBusy(err, resourceNotPropagated)
 		}
 	}
 
@@ -239,12 +239,12 @@ func (h handler[T]) runDelete(ctx context.Context, have topology.Resource, known
 	return IgnoreNotFound(err, h.inUse)
 }
 
-// waitIfNotReady turns a "busy" or "not found" error into a wait error, if the handler has a notReady reason.
-func (h handler[T]) waitIfNotReady(err error) error {
+// requeueIfNotReady turns a "busy" or "not found" error into a wait error, if the handler has a notReady reason.
+func (h handler[T]) requeueIfNotReady(err error) error {
 	if !h.notReady.IsSet() {
 		return err
 	}
-	return WaitIfBusy(err, h.notReady)
+	return RequeueIfBusy(err, h.notReady)
 }
 
 // isChangedIn reports whether the change affects one of the updater's fields.

@@ -61,7 +61,7 @@ func (r iamRoles) create(ctx context.Context, t task[topology.IAMRole]) (string,
 		Tags:                     iamTags(t.want.Tags),
 	})
 	if err != nil {
-		return "", awaitPrincipal(t.want, err)
+		return "", requeueIfPrincipalUnknown(t.want, err)
 	}
 	return t.want.Name, nil
 }
@@ -70,7 +70,7 @@ func (r iamRoles) create(ctx context.Context, t task[topology.IAMRole]) (string,
 func (r iamRoles) adopt(ctx context.Context, t task[topology.IAMRole], conflict error) (string, error) {
 	out, err := r.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &t.want.Name})
 	if err != nil {
-		return "", WaitIfBusy(err, NotVisibleYet("the role"))
+		return "", RequeueIfBusy(err, NotVisibleYet("the role"))
 	}
 	if !hasIAMOwnershipTag(r.cluster, out.Role.Tags) {
 		return "", foreignNameError(t.want.Ref(), conflict)
@@ -89,12 +89,12 @@ func trustPolicy(t task[topology.IAMRole]) *string {
 
 func (r iamRoles) setTrustPolicy(ctx context.Context, t task[topology.IAMRole]) error {
 	_, err := r.clients.IAM.UpdateAssumeRolePolicy(ctx, &iam.UpdateAssumeRolePolicyInput{RoleName: &t.id, PolicyDocument: trustPolicy(t)})
-	return awaitPrincipal(t.want, err)
+	return requeueIfPrincipalUnknown(t.want, err)
 }
 
-// awaitPrincipal turns an "invalid principal" error into a wait error if the role trusts the cluster's OIDC provider, which may
+// requeueIfPrincipalUnknown turns an "invalid principal" error into a wait error if the role trusts the cluster's OIDC provider, which may
 // not have propagated yet. For any other role, the error means that the policy is wrong.
-func awaitPrincipal(role topology.IAMRole, err error) error {
+func requeueIfPrincipalUnknown(role topology.IAMRole, err error) error {
 	if !role.Provider.IsZero() && awscall.IsUnknownPrincipal(err) {
 		return &condition.WaitError{Reason: NotVisibleYet("the new OIDC provider"), Refused: true}
 	}

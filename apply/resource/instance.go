@@ -13,7 +13,7 @@ import (
 // DetachVolume detaches a volume. The request names the instance, so it fails if the volume has moved to another one.
 func (c *Client) DetachVolume(ctx context.Context, volume, instance string, force bool) error {
 	_, err := c.clients.EC2.DetachVolume(ctx, &ec2.DetachVolumeInput{VolumeId: &volume, InstanceId: &instance, Force: &force})
-	return WaitIfBusy(err, BusyWith("the volume"))
+	return RequeueIfBusy(err, BusyWith("the volume"))
 }
 
 // SetMark sets one tag on a group. The tag is not propagated to instances.

@@ -108,7 +108,7 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 		// An earlier request succeeded but its response was lost, or another client added a role first.
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the instance profile already has a role"))
 	}
-	return WaitIfBusy(err, profileNotPropagated)
+	return RequeueIfBusy(err, profileNotPropagated)
 }
 
 func (p instanceProfiles) removeRoles(ctx context.Context, profile topology.InstanceProfile, roles []iamtypes.Role) error {

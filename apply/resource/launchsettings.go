@@ -96,7 +96,7 @@ func (c *Client) VerifyTemplate(ctx context.Context, group string, settings topo
 	if IsTemplateRefused(err) {
 		return err
 	}
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // setMixedPolicy adds, replaces or removes the mixed instances policy of a request, and keeps its launch template.

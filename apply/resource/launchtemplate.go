@@ -142,7 +142,7 @@ func (l launchTemplates) addVersion(
 	in.ClientToken = &token
 	out, err := l.clients.EC2.CreateLaunchTemplateVersion(ctx, in)
 	if err != nil {
-		return "", WaitIfBusy(err, NotVisibleYet("the template"))
+		return "", RequeueIfBusy(err, NotVisibleYet("the template"))
 	}
 	version := formatVersion(out.LaunchTemplateVersion.VersionNumber)
 
@@ -153,7 +153,7 @@ func (l launchTemplates) addVersion(
 	})
 	if err != nil {
 		err = fmt.Errorf("make version %s the default: %w", version, err)
-		return version, WaitIfBusy(err, NotVisibleYet("the new version"))
+		return version, RequeueIfBusy(err, NotVisibleYet("the new version"))
 	}
 	return version, nil
 }

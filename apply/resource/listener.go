@@ -53,7 +53,7 @@ func (l listeners) create(ctx context.Context, t task[topology.Listener]) (strin
 		SslPolicy:       awsapi.StringOrNil(t.want.SSLPolicy),
 	})
 	if err != nil {
-		return "", WaitIfBusy(err, NotVisibleYet("the new load balancer or target group"))
+		return "", RequeueIfBusy(err, NotVisibleYet("the new load balancer or target group"))
 	}
 	return aws.ToString(out.Listeners[0].ListenerArn), nil
 }
@@ -93,7 +93,7 @@ func (l listeners) modify(ctx context.Context, t task[topology.Listener]) error 
 		in.Protocol = elbtypes.ProtocolEnum(t.want.Protocol)
 	}
 	if t.change.Has("targetGroup") {
-		if err := l.awaitTargets(ctx, t); err != nil {
+		if err := l.checkTargets(ctx, t); err != nil {
 			return err
 		}
 		if err := l.copyRevision(ctx, t); err != nil {
@@ -126,8 +126,8 @@ func (l listeners) copyRevision(ctx context.Context, t task[topology.Listener]) 
 	return setELBTags(ctx, l.api, targetGroup, tagChange{set: topology.Tags{topology.TagRevision: revision}})
 }
 
-// awaitTargets returns a wait error if moving the listener would take it from healthy targets to none.
-func (l listeners) awaitTargets(ctx context.Context, t task[topology.Listener]) error {
+// checkTargets returns a wait error if moving the listener would take it from healthy targets to none.
+func (l listeners) checkTargets(ctx context.Context, t task[topology.Listener]) error {
 	if t.have.TargetGroup.IsZero() {
 		return nil
 	}

@@ -72,7 +72,7 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 		Tags:           elbTags(want.Tags),
 	})
 	if err != nil {
-		return "", WaitIfBusy(err, NotVisibleYet("the new subnets or security groups"))
+		return "", RequeueIfBusy(err, NotVisibleYet("the new subnets or security groups"))
 	}
 	return aws.ToString(out.LoadBalancers[0].LoadBalancerArn), nil
 }
@@ -82,7 +82,7 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 func (l loadBalancers) adopt(ctx context.Context, t task[topology.LoadBalancer], conflict error) (string, error) {
 	out, err := l.clients.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{t.want.AWSName}})
 	if err != nil {
-		return "", WaitIfBusy(err, NotVisibleYet("the load balancer"))
+		return "", RequeueIfBusy(err, NotVisibleYet("the load balancer"))
 	}
 	return l.adoptELB(ctx, t.want.Ref(), out.LoadBalancers[0].LoadBalancerArn, conflict)
 }

@@ -67,7 +67,7 @@ func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider],
 
 		found, err := p.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: entry.Arn})
 		if err != nil {
-			return "", WaitIfBusy(err, notVisible)
+			return "", RequeueIfBusy(err, notVisible)
 		}
 		if !hasIAMOwnershipTag(p.cluster, found.Tags) {
 			return "", foreignNameError(t.want.Ref(), conflict)

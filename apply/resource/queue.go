@@ -98,7 +98,7 @@ func (q queues) createQueue(ctx context.Context, want topology.Queue) (url strin
 		return "", condition.Wait(NotVisibleYet("the queue"))
 	}
 	if err != nil {
-		return "", WaitIfBusy(err, BusyWith("the deletion of a queue of the same name"))
+		return "", RequeueIfBusy(err, BusyWith("the deletion of a queue of the same name"))
 	}
 	return aws.ToString(out.QueueUrl), nil
 }

@@ -95,7 +95,7 @@ func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable])
 		}
 		if err != nil {
 			err = fmt.Errorf("set the route to %s: %w", route.Destination, err)
-			return WaitIfBusy(err, BusyWith(route.Target.String()))
+			return RequeueIfBusy(err, BusyWith(route.Target.String()))
 		}
 	}
 	return nil

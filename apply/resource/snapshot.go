@@ -45,7 +45,7 @@ func (s Snapshots) BackUp(ctx context.Context, etcd, member string, volume actua
 			"progress", "AWS allows the next one in a few seconds",
 		))
 	}
-	return WaitIfBusy(err, BusyWith("volume "+volume.ID))
+	return RequeueIfBusy(err, BusyWith("volume "+volume.ID))
 }
 
 // Prune deletes an etcd cluster's failed snapshots, and all completed ones except the newest [retainedSnapshots]. It skips

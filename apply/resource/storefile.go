@@ -35,7 +35,7 @@ func (s storeFiles) create(ctx context.Context, t task[topology.StoreFile]) (str
 
 func (s storeFiles) write(ctx context.Context, t task[topology.StoreFile]) error {
 	if t.want.Pending != "" {
-		return waitForContent(t.want.Pending)
+		return contentUnknownError(t.want.Pending)
 	}
 
 	files, err := s.filesWithIPsecKeys(ctx, t)

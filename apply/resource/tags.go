@@ -73,7 +73,7 @@ func createEC2Tags(ctx context.Context, api ec2Tagger, ids []string, tags topolo
 	}
 
 	_, err := api.CreateTags(ctx, &ec2.CreateTagsInput{Resources: ids, Tags: awsapi.EC2Tags(tags)})
-	return WaitIfBusy(err, resourceNotPropagated)
+	return RequeueIfBusy(err, resourceNotPropagated)
 }
 
 func deleteEC2Tags(ctx context.Context, api ec2Tagger, ids, keys []string) error {
@@ -86,7 +86,7 @@ func deleteEC2Tags(ctx context.Context, api ec2Tagger, ids, keys []string) error
 		removed = append(removed, ec2types.Tag{Key: aws.String(key)})
 	}
 	_, err := api.DeleteTags(ctx, &ec2.DeleteTagsInput{Resources: ids, Tags: removed})
-	return WaitIfBusy(err, resourceNotPropagated)
+	return RequeueIfBusy(err, resourceNotPropagated)
 }
 
 // ownedByNameFilters returns EC2 filters that match the cluster's ownership tag and the Name tag of want.

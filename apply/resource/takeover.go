@@ -54,9 +54,9 @@ type Takeover struct {
 	Want topology.Topology
 }
 
-// Await returns nil if the step moves no traffic or may start now, and otherwise a wait error. The new load balancer must be
+// Check returns nil if the step moves no traffic or may start now, and otherwise a wait error. The new load balancer must be
 // ready. A step that deletes the old one must also wait for the DNS grace period.
-func (t Takeovers) Await(ctx context.Context, takeover Takeover) error {
+func (t Takeovers) Check(ctx context.Context, takeover Takeover) error {
 	if !takeover.movesTraffic() {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (t Takeovers) Await(ctx context.Context, takeover Takeover) error {
 	}
 
 	if takeover.Step.Change.Effect == diff.Delete {
-		return t.awaitDNSGracePeriod(ctx, lb)
+		return t.checkDNSGracePeriod(ctx, lb)
 	}
 	return t.resetGracePeriod(ctx, lb)
 }
@@ -130,7 +130,7 @@ func (t Takeover) findReplacement(ids topology.Bindings) (replacementLB, error) 
 func (t Takeovers) checkReady(ctx context.Context, lb replacementLB) error {
 	out, err := t.api.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{LoadBalancerArns: []string{lb.arn}})
 	if err != nil {
-		return WaitIfBusy(err, NotVisibleYet("the new load balancer"))
+		return RequeueIfBusy(err, NotVisibleYet("the new load balancer"))
 	}
 	if state := out.LoadBalancers[0].State; state == nil || state.Code != elbtypes.LoadBalancerStateEnumActive {
 		return condition.Wait(loadBalancerBusy)
@@ -170,7 +170,7 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, ref topology.Ref, serving []string) error {
 	found, err := discovery.ReadTargetHealth(ctx, t.api, lb.targetGroups[ref])
 	if err != nil {
-		return WaitIfBusy(err, NotVisibleYet("the new target group"))
+		return RequeueIfBusy(err, NotVisibleYet("the new target group"))
 	}
 
 	healthy := func(id string) bool { return found[id] == actual.TargetHealthy }
@@ -189,9 +189,9 @@ func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, re
 	return nil
 }
 
-// awaitDNSGracePeriod returns a wait error while cached DNS answers may still point to the old load balancer. The first call
+// checkDNSGracePeriod returns a wait error while cached DNS answers may still point to the old load balancer. The first call
 // records the start of the period in a tag on the new one.
-func (t Takeovers) awaitDNSGracePeriod(ctx context.Context, lb replacementLB) error {
+func (t Takeovers) checkDNSGracePeriod(ctx context.Context, lb replacementLB) error {
 	tag, err := getELBTag(ctx, t.api, lb.arn, topology.TagReplaces)
 	if err != nil {
 		return fmt.Errorf("read the start of the DNS grace period: %w", err)

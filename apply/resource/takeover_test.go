@@ -82,7 +82,7 @@ type takeoverTest struct {
 
 func (r *takeoverTest) takeover(ctx context.Context, s order.Step) error {
 	r.Step = s
-	return r.gate.Await(ctx, r.Takeover)
+	return r.gate.Check(ctx, r.Takeover)
 }
 
 // newTakeoverTest returns a takeover by the network load balancer of p. If retiring is true, the plan deletes the Classic one.

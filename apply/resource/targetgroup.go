@@ -70,7 +70,7 @@ func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) 
 func (g targetGroups) adopt(ctx context.Context, t task[topology.TargetGroup], conflict error) (string, error) {
 	out, err := g.clients.ELB.DescribeTargetGroups(ctx, &elb.DescribeTargetGroupsInput{Names: []string{t.want.Name}})
 	if err != nil {
-		return "", WaitIfBusy(err, NotVisibleYet("the target group"))
+		return "", RequeueIfBusy(err, NotVisibleYet("the target group"))
 	}
 	return g.adoptELB(ctx, t.want.Ref(), out.TargetGroups[0].TargetGroupArn, conflict)
 }
@@ -91,7 +91,7 @@ func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.Target
 	}
 
 	_, err := g.clients.ELB.ModifyTargetGroup(ctx, in)
-	return WaitIfBusy(err, BusyWith("the target group"))
+	return RequeueIfBusy(err, BusyWith("the target group"))
 }
 
 // int32IfChanged returns a pointer to want, or nil if want equals have.
@@ -119,5 +119,5 @@ func (g targetGroups) setAttributes(ctx context.Context, t task[topology.TargetG
 		return nil
 	}
 	_, err := g.clients.ELB.ModifyTargetGroupAttributes(ctx, in)
-	return WaitIfBusy(err, NotVisibleYet("the new target group"))
+	return RequeueIfBusy(err, NotVisibleYet("the new target group"))
 }

@@ -14,7 +14,7 @@ import (
 func (l launchTemplates) templateData(t task[topology.LaunchTemplate]) (*ec2types.RequestLaunchTemplateData, error) {
 	want := t.want
 	if want.UserDataPending != "" {
-		return nil, waitForContent(want.UserDataPending)
+		return nil, contentUnknownError(want.UserDataPending)
 	}
 
 	ami, root, err := resolveImage(want, t.ids, l.clients.EC2.Options().Region)

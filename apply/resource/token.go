@@ -84,7 +84,7 @@ func (t clientTokens) createWithToken(
 			continue
 		}
 		if err != nil {
-			return "", WaitIfBusy(err, NotVisibleYet("a resource that it needs"))
+			return "", RequeueIfBusy(err, NotVisibleYet("a resource that it needs"))
 		}
 
 		state, err := checkLiveness(ctx, id)

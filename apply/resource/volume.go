@@ -121,7 +121,7 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 		hasWrittenTags := t.change.HasPrefix("tags[")
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awscall.Code(err) + ")"), Idle: !hasWrittenTags}
 	}
-	return WaitIfBusy(err, NotVisibleYet("the volume"))
+	return RequeueIfBusy(err, NotVisibleYet("the volume"))
 }
 
 // modificationCooldownHours is the time that AWS requires between two modifications of a volume (EBS user guide, "Requirements

@@ -209,7 +209,7 @@ func (d volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume,
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, userTags(volume.Tags)),
 	})
 	if err != nil {
-		return WaitIfBusy(err, BusyWith("the volume"))
+		return RequeueIfBusy(err, BusyWith("the volume"))
 	}
 	return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "the volume", "progress", aws.ToString(out.SnapshotId)))
 }

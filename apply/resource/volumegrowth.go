@@ -26,7 +26,7 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 
 	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{t.id}})
 	if err != nil {
-		return WaitIfBusy(err, NotVisibleYet("the volume"))
+		return RequeueIfBusy(err, NotVisibleYet("the volume"))
 	}
 	if len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
 		return nil
@@ -47,10 +47,10 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 	return v.tagEC2(ctx, instanceID, tagChange{set: topology.Tags{key: strconv.Itoa(t.have.SizeGiB)}})
 }
 
-// AwaitVolumeGrowth returns a wait error until a new instance would see the new size of the group's volumes. That is the case
+// CheckVolumeGrowth returns a wait error until a new instance would see the new size of the group's volumes. That is the case
 // once a modification reaches the state "optimizing" (EBS user guide, "Extend the file system after resizing an Amazon EBS
 // volume").
-func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, observed topology.Topology) error {
+func (c *Client) CheckVolumeGrowth(ctx context.Context, change diff.Change, observed topology.Topology) error {
 	for _, instance := range change.Old {
 		for _, want := range instance.EnlargedVolumes {
 			have, _ := topology.Find[topology.Volume](observed, want.Ref())

@@ -40,10 +40,10 @@ func requireIDs(ids topology.Bindings, refs []topology.Ref) error {
 	return nil
 }
 
-// WaitIfBusy turns a "busy" or "not found" error from AWS into a [condition.WaitError] with the given reason. Such an error
+// RequeueIfBusy turns a "busy" or "not found" error from AWS into a [condition.WaitError] with the given reason. Such an error
 // means that another operation must finish first, or that a new resource is not visible yet. Other errors are returned
 // unchanged.
-func WaitIfBusy(err error, reason condition.Condition) error {
+func RequeueIfBusy(err error, reason condition.Condition) error {
 	if awscall.IsResourceBusy(err) || awscall.IsNotFound(err) {
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awscall.Code(err) + ")"), Refused: true}
 	}
@@ -56,7 +56,7 @@ func IgnoreNotFound(err error, reason condition.Condition) error {
 	if awscall.IsNotFound(err) {
 		return nil
 	}
-	return WaitIfBusy(err, reason)
+	return RequeueIfBusy(err, reason)
 }
 
 // foreignNameError returns the error for a name that is taken by a resource without the cluster's ownership tag. Quorate never

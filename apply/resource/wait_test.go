@@ -38,8 +38,8 @@ func TestAWSErrorsAreClassifiedForCreateAndDelete(t *testing.T) {
 		{"it waits already", &condition.WaitError{Reason: NotVisibleYet("it")}, "waits", "waits"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := outcome(WaitIfBusy(c.err, NotVisibleYet("it"))); got != c.onCreate {
-				t.Errorf("WaitIfBusy: outcome = %s, want %s", got, c.onCreate)
+			if got := outcome(RequeueIfBusy(c.err, NotVisibleYet("it"))); got != c.onCreate {
+				t.Errorf("RequeueIfBusy: outcome = %s, want %s", got, c.onCreate)
 			}
 			if got := outcome(IgnoreNotFound(c.err, usedBy("a route"))); got != c.onDelete {
 				t.Errorf("IgnoreNotFound: outcome = %s, want %s", got, c.onDelete)

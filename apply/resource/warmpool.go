@@ -29,7 +29,7 @@ func (g Groups) putWarmPool(ctx context.Context, t task[topology.AutoScalingGrou
 		MaxGroupPreparedCapacity: aws.Int32(int32(pool.MaxPrepared)),
 		InstanceReusePolicy:      &asgtypes.InstanceReusePolicy{ReuseOnScaleIn: aws.Bool(pool.Reuse)},
 	})
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // removeWarmPool starts deleting an unwanted warm pool, and returns a wait error until the pool is gone. That takes several
@@ -62,7 +62,7 @@ func (g Groups) WarmInstances(ctx context.Context, group topology.AutoScalingGro
 		return awsapi.MapToStrings(p.Instances, func(i asgtypes.Instance) *string { return i.InstanceId })
 	})
 	if err != nil {
-		return nil, WaitIfBusy(err, GroupBusy)
+		return nil, RequeueIfBusy(err, GroupBusy)
 	}
 	return ids, nil
 }

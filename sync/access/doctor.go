@@ -221,7 +221,7 @@ func (d *doctor) checkPlan(ctx context.Context) (found []findings.Finding) {
 		return found
 	}
 
-	if why := planned.AwaitsConfirmation(); why.IsSet() {
+	if why := planned.MissingConfirmation(); why.IsSet() {
 		return []findings.Finding{{Severity: findings.Warning, Message: why.Cause(), Code: why.Code, Action: why.Remedy()}}
 	}
 	return okFinding("%s", planned.Render().Summary())

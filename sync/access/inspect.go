@@ -134,7 +134,7 @@ func factsOf(inspection reconcile.Inspection) findings.Facts {
 		Drains:      inspection.Drains,
 		Plan:        planned.Plan,
 		PlanWarnings: append(
-			[]condition.Condition{inspection.PlanFailure, planned.Restore.Waiting(), planned.AwaitsConfirmation(), planned.ReportedDrift()},
+			[]condition.Condition{inspection.PlanFailure, planned.Restore.Waiting(), planned.MissingConfirmation(), planned.ReportedDrift()},
 			planned.Images.DescribeDeregistered()...),
 		Stopped:     planned.Stopped(),
 		Restoring:   planned.Restore.Running(),

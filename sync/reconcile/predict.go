@@ -98,7 +98,7 @@ func (i Inspection) deletionWaits() (all []condition.Condition) {
 // will, or if the changes wait for a pause to end or for a user's confirmation.
 func (i Inspection) pendingChangeWaits() []condition.Condition {
 	changes := i.describeSteps()
-	if changes == "" || i.Planned.Pause().IsSet() || i.Planned.AwaitsConfirmation().IsSet() {
+	if changes == "" || i.Planned.Pause().IsSet() || i.Planned.MissingConfirmation().IsSet() {
 		return nil
 	}
 

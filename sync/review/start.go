@@ -49,7 +49,7 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 
 	return startConditions{
 		isPaused:          p.Pause().IsSet(),
-		needsConfirmation: p.AwaitsConfirmation().IsSet(),
+		needsConfirmation: p.MissingConfirmation().IsSet(),
 		slot:              rules.SlotFor(p.Plan),
 		keepsSpec:         c.base != nil && c.base.SpecDigest == c.want.SpecDigest,
 		keepsAdmission:    c.base != nil && c.base.UnsizedDigest == c.want.UnsizedDigest,

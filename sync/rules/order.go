@@ -152,15 +152,15 @@ func (e evaluation) checkPeersObserved() Verdict {
 
 	for _, other := range e.clustersIn(e.env.Name) {
 		if other.Unobserved {
-			return awaitObservation(other)
+			return unobservedVerdict(other)
 		}
 	}
 	return proceed
 }
 
-// awaitObservation waits for a cluster that may have failed or be at work, for all that the service knows. That cluster need not
+// unobservedVerdict waits for a cluster that may have failed or be at work, for all that the service knows. That cluster need not
 // make progress, so it is not in [Verdict.WaitsFor].
-func awaitObservation(other ClusterState) Verdict {
+func unobservedVerdict(other ClusterState) Verdict {
 	return Verdict{Answer: Wait, Reason: condition.Of(condition.OtherUnobserved, "cluster", other.Cluster)}
 }
 
@@ -203,7 +203,7 @@ func (l concurrencyLimit) check() Verdict {
 	var idle []ClusterState
 	for _, other := range l.among {
 		if other.Unobserved {
-			return awaitObservation(other)
+			return unobservedVerdict(other)
 		}
 		if !l.counts(other) {
 			continue

@@ -25,11 +25,6 @@ func Read(data []byte) (Rules, []desired.Problem) {
 	r := &reader{}
 	var doc document
 	r.Source, r.Problems = kopsspec.DecodeStrict(File, data, &doc)
-	for i, problem := range r.Problems {
-		if problem.Path == "override" {
-			r.Problems[i].Message = "this key was replaced by quorate.dev/confirm; remove it, and use approvals to limit who may confirm"
-		}
-	}
 
 	if len(r.Problems) == 0 {
 		r.parseDocument(doc)

@@ -36,7 +36,7 @@ func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 		{"kind: Rules", "kind: Rulez", `quorate.yaml:2:7: kind: "Rulez" is not supported`},
 		{"kind: Rules", "kind: Rules\nsignatures: {allowedSignersFile: keys}", `quorate.yaml:3:1: signatures: `},
 		{"kind: Rules", "kind: Rules\nupgrades: {schedule: '0 8 * * *'}", `quorate.yaml:3:1: upgrades: `},
-		{"kind: Rules", "kind: Rules\noverride: {by: [ann]}", `quorate.yaml:3:1: override: this key was replaced by quorate.dev/confirm; remove it`},
+		{"kind: Rules", "kind: Rules\noverride: {by: [ann]}", `quorate.yaml:3:1: override: `},
 		{"quorate.dev/v1", "v9", `quorate.yaml:1:13: apiVersion: "v9" is not supported`},
 		{"name: dev", "name: prod", `quorate.yaml:6:9: environments[1].name: "prod" is not a unique name`},
 		{"paths: [clusters/dev/**]", "paths: []", `environments[0].paths: the environment has no paths`},

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -88,8 +89,8 @@ func TestCommitOverridesDriftOnlyInTheFieldsItChanges(t *testing.T) {
 				Have:    have, Plan: replan(nil), Replan: replan, Confirmations: new(confirm.Ledger), Now: noon,
 			}
 			plan, report := Classify(in, history)
-			if report.HasConflicts() != c.conflicts {
-				t.Fatalf("HasConflicts returned the wrong result for the findings %+v", report.Findings)
+			if conflicts := slices.ContainsFunc(report.Findings, func(f Finding) bool { return f.Conflicts }); conflicts != c.conflicts {
+				t.Fatalf("conflicts = %t, want %t, for the findings %+v", conflicts, c.conflicts, report.Findings)
 			}
 			if applied, reported := listFields(plan.Changes), listFields(report.Blocked); !c.conflicts && (applied != c.applied || reported != c.reported) {
 				t.Errorf("applies %q and reports %q, want %q and %q", applied, reported, c.applied, c.reported)

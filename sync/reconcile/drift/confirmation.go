@@ -14,7 +14,7 @@ func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) 
 		return nil
 	}
 
-	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.AwaitsConfirmation() })
+	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.NeedsConfirmation() })
 
 	// A finding that is not recorded yet has no serial to derive an ID from.
 	isUnrecorded := func(f Finding) bool { return f.Serial == 0 }

@@ -3,7 +3,6 @@ package drift
 import (
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/desired"
@@ -66,8 +65,8 @@ func (f Finding) isAboutInstances() bool {
 // Blocked reports whether the finding is left uncorrected.
 func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
 
-// AwaitsConfirmation reports whether the finding would be corrected once a user confirms that with quorate.dev/confirm.
-func (f Finding) AwaitsConfirmation() bool { return f.Blocked() && !f.Unmanaged }
+// NeedsConfirmation reports whether the finding would be corrected once a user confirms that with quorate.dev/confirm.
+func (f Finding) NeedsConfirmation() bool { return f.Blocked() && !f.Unmanaged }
 
 // The Have and Want values of a finding about a whole resource.
 const (
@@ -126,16 +125,11 @@ func (r Report) CountCorrections() int {
 func (r Report) CountConfirmable() int {
 	n := 0
 	for _, f := range r.Findings {
-		if f.AwaitsConfirmation() {
+		if f.NeedsConfirmation() {
 			n++
 		}
 	}
 	return n
-}
-
-// HasConflicts reports whether the plan must wait until [Report.Overwrite] is confirmed.
-func (r Report) HasConflicts() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Conflicts })
 }
 
 // ReportUnmanaged returns a report with only the plan's unmanaged resources.

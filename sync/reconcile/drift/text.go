@@ -41,7 +41,7 @@ func (r Report) Condition(cluster string) condition.Condition {
 func (r Report) describe(cluster string, findings []Finding) condition.Condition {
 	fields := describeFindings(findings, cluster)
 	by := describeActors(findings)
-	confirmable := r.listCauses(Finding.AwaitsConfirmation)
+	confirmable := r.listCauses(Finding.NeedsConfirmation)
 
 	switch {
 	case r.Refused:
@@ -55,7 +55,7 @@ func (r Report) describe(cluster string, findings []Finding) condition.Condition
 			"scope", describeScope(confirmable),
 			"confirm", confirmationText(r.Correct),
 		)
-	case slices.ContainsFunc(findings, Finding.AwaitsConfirmation):
+	case slices.ContainsFunc(findings, Finding.NeedsConfirmation):
 		return condition.Of(condition.DriftBlocked,
 			"by", by,
 			"fields", fields,

@@ -34,8 +34,8 @@ func newLedger(cluster desired.Cluster, observed actual.State, accepted desired.
 	return ledger
 }
 
-// AwaitsConfirmation returns why the whole plan must wait for a user's confirmation, or the zero condition if it need not.
-func (p Planned) AwaitsConfirmation() condition.Condition {
+// MissingConfirmation returns why the whole plan must wait for a user's confirmation, or the zero condition if it need not.
+func (p Planned) MissingConfirmation() condition.Condition {
 	if why := p.UnconfirmedFirstPlan(); why.IsSet() {
 		return why
 	}
@@ -54,7 +54,7 @@ func (p Planned) UnconfirmedFirstPlan() condition.Condition {
 	)
 }
 
-// UnconfirmedAction is like [Planned.AwaitsConfirmation], but ignores the confirmation that Quorate's first plan for an existing
+// UnconfirmedAction is like [Planned.MissingConfirmation], but ignores the confirmation that Quorate's first plan for an existing
 // cluster needs. It is for a user who approves the plan directly, as in quorate apply.
 func (p Planned) UnconfirmedAction() condition.Condition {
 	if p.Plan.IsTeardown() {

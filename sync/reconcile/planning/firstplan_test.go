@@ -52,7 +52,7 @@ func TestTerraformIsRecognizedByPinnedGroups(t *testing.T) {
 	}
 	p := newFirstPlan(t, "", "i-1")
 	p.FirstPlan = reviewFirstPlan(p)
-	if cause := p.FirstPlan.Causes[p.Plan.Changes[0].Ref]; !p.FirstPlan.Terraform || !strings.Contains(cause, "rolling-update") || !p.AwaitsConfirmation().IsSet() {
+	if cause := p.FirstPlan.Causes[p.Plan.Changes[0].Ref]; !p.FirstPlan.Terraform || !strings.Contains(cause, "rolling-update") || !p.MissingConfirmation().IsSet() {
 		t.Errorf("first plan = %+v, want it to detect Terraform, mention rolling-update and await confirmation", p.FirstPlan)
 	}
 }

@@ -176,7 +176,7 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 		return "overwrites drift that waits for a confirmation"
 	case len(base.Plan.Forbidden()) > 0:
 		return "mends a plan that is refused"
-	case base.AwaitsConfirmation().IsSet() && !merged.AwaitsConfirmation().Is(base.AwaitsConfirmation().MessageID):
+	case base.MissingConfirmation().IsSet() && !merged.MissingConfirmation().Is(base.MissingConfirmation().MessageID):
 		return "mends a plan that needs a confirmation"
 	case slices.ContainsFunc(base.Plan.Changes, isDropped):
 		return "drops a deletion, for which the rules may have refused the plan"
@@ -191,7 +191,7 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 func overwritesDrift(merged, base *draft) bool {
 	return base.Drift != nil && slices.ContainsFunc(base.Drift.Findings, func(finding drift.Finding) bool {
 		change := merged.Plan.Change(finding.Ref)
-		return finding.AwaitsConfirmation() && change.Has(finding.Path) && !change.AddedCapacity().Has(finding.Path)
+		return finding.NeedsConfirmation() && change.Has(finding.Path) && !change.AddedCapacity().Has(finding.Path)
 	})
 }
 

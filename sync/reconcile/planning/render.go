@@ -176,7 +176,7 @@ func formatWarning(problem desired.Problem) string {
 // listBlockers returns the reasons why the plan would have to wait if it started now.
 func listBlockers(planned Planned) []string {
 	var blockers []string
-	if why := planned.AwaitsConfirmation(); why.IsSet() {
+	if why := planned.MissingConfirmation(); why.IsSet() {
 		blockers = append(blockers, why.Cause())
 	}
 	if why := planned.Cluster.Policy.Paused; why != "" {
