@@ -29,8 +29,6 @@ func newListingCache() *listingCache {
 // maxCachedHashes limits the maps of a [listingCache] to about 100 MB.
 const maxCachedHashes = 2_000_000
 
-func (c *listingCache) isFull() bool { return len(c.unrelated)+len(c.classes) > maxCachedHashes }
-
 // clone returns a copy for another goroutine. It shares the parts that a listing replaces and does not modify.
 func (c *listingCache) clone() *listingCache {
 	return &listingCache{
@@ -43,7 +41,7 @@ func (c *listingCache) clone() *listingCache {
 
 // listingCacheOf returns the cache for the listings of one folder. It starts a new one if the old one has grown too large.
 func (r *Repo) listingCacheOf(dir string) *listingCache {
-	if cache := r.listed[dir]; cache == nil || cache.isFull() {
+	if cache := r.listed[dir]; cache == nil || len(cache.unrelated)+len(cache.classes) > maxCachedHashes {
 		r.listed[dir] = newListingCache()
 	}
 	return r.listed[dir]
@@ -77,11 +75,6 @@ type visitKey struct {
 	besideCluster bool
 	// reason is why an entry is only searched.
 	reason string
-}
-
-// readKey returns the key for reading the entries at a position.
-func readKey(at position) visitKey {
-	return visitKey{depth: at.depth, ignores: at.ignores.hash, besideCluster: at.besideCluster}
 }
 
 // A visitLog records the visits of a walk, and holds those of the previous walk. Files on disk have no hashes, and are not recorded.

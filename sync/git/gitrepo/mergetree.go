@@ -309,8 +309,16 @@ type unmergedEntry struct {
 	ancestor, base, head version
 }
 
-// findRenameConflicts adds a conflict for each unmerged entry that one side may have renamed to a file that Quorate reads. Git
-// would apply the other side's edit to that file, and the plan would not show it. The arguments are root trees.
+// findRenameConflicts adds a conflict for each unmerged entry that one side may have renamed to a file that Quorate reads. The
+// arguments are root trees.
+//
+// The Git host follows renames when it merges, and this merge does not. For example:
+//
+//  1. Pull request #7 edits drafts/nodes.yaml, which Quorate does not read. It changes no cluster, and needs no approval.
+//  2. Another merge moves that file to clusters/prod/nodes.yaml.
+//  3. Here, the edit of #7 stays in drafts/, so its plan is still empty. The host applies it to clusters/prod/nodes.yaml.
+//
+// The edit would reach prod without a plan or an approval. With a conflict, its author must rebase, and the plan then shows it.
 func (m *merger) findRenameConflicts(ancestor, base, head plumbing.Hash) error {
 	if len(m.unmerged) == 0 {
 		return nil

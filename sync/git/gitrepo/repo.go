@@ -5,7 +5,7 @@
 //
 // Start with [Open]. The package has four parts:
 //
-//   - [Repo.Head] polls the remote (poll.go), and fetches (fetch.go) into the mirror (mirror.go, store.go).
+//   - [Repo.Head] polls the remote (poll.go), and fetches into the mirror (mirror.go), which keeps its objects in packs (store.go).
 //   - [Repo.Units] finds the manifests of a commit (walk.go), and groups them into clusters (units.go).
 //   - A [PullMirror] fetches pull requests (pull.go), and merges them (merge.go).
 //   - [Repo.EditNote] writes Git notes (notes.go).

@@ -177,9 +177,10 @@ func (w *walk) readFolder(dir entry, at position) error {
 	}
 
 	inside := position{depth: at.depth + 1, ignores: ignores, besideCluster: hasCluster}
+	key := visitKey{depth: inside.depth, ignores: ignores.hash, besideCluster: hasCluster}
 	for _, e := range entries {
 		read := func() error { return w.readEntry(e, inside) }
-		if err := w.visitOnce(e, readKey(inside), read); err != nil {
+		if err := w.visitOnce(e, key, read); err != nil {
 			return err
 		}
 	}
