@@ -2,6 +2,7 @@ package review
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -269,4 +270,37 @@ func codeSpanList(names []string) string {
 		all = append(all, codeSpan(name))
 	}
 	return printable.JoinFirst(all, maxListed, ", ")
+}
+
+// updateComment creates or updates the plan comment. A pull request that has never changed a cluster gets no comment.
+func (s *Service) updateComment(ctx context.Context, result reviewResult) error {
+	body := result.renderComment()
+	if body == result.lastComment || result.impact.alreadyMerged {
+		return nil
+	}
+
+	// The pull request may have been merged while this plan was made. What was reviewed stays.
+	_, isOpen := s.open[result.pr.Number]
+	if !isOpen && strings.Contains(result.lastComment, headMark(result.pr.Head)) {
+		return nil
+	}
+
+	hasNothingToShow := result.impact.isEmpty() && !result.refused.IsSet()
+	if hasNothingToShow && result.lastComment == "" {
+		// An earlier process may have written a comment, which must not keep showing an old plan.
+		ownComments, err := s.cfg.Host.StickyComments(ctx, result.pr.Number)
+		if err != nil {
+			return err
+		}
+		if _, hasComment := ownComments[commentName]; !hasComment {
+			return nil
+		}
+	}
+
+	comment := host.StickyComment{Name: commentName, Body: body, FullTextURL: result.indexURL}
+	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, comment); err != nil {
+		return err
+	}
+	result.lastComment = body
+	return nil
 }

@@ -19,8 +19,16 @@ const (
 	maxEarlierHeads = 50
 )
 
-// ShownPlans records what the plan comment of each open pull request shows, and which reviews are older than that. A review names
-// only a head, but what the merge of that head does changes with the base branch.
+// ShownPlans records what the plan comment of each open pull request shows, and which reviews are older than that.
+//
+// A review names only a head, but what the merge of that head does changes with the base branch. For example:
+//
+//  1. Pull request #7 ends the pause of prod. Only a tag is pending there, and Ann approves at 10:00.
+//  2. At 11:00, another merge removes an instance group from prod. The head of #7 is the same, but it now releases a deletion.
+//  3. The Git host still lists Ann's approval of that head, although she has never seen the deletion.
+//
+// So when the comment first shows "prod: destructive", the record notes that Ann's latest review is that of 10:00. Only a later one
+// counts for that subject.
 //
 // The record is not kept in the comment, because any user with write access can edit that. If it is lost, reviewers must approve
 // again. It is safe for concurrent use.

@@ -2,6 +2,8 @@ package review
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -136,4 +138,53 @@ func (impact pullImpact) summarizeRuleChanges() string {
 		return ", and changes the rules of one cluster"
 	}
 	return fmt.Sprintf(", and changes the rules of %d clusters", clusters)
+}
+
+// postLoadError reports that a pull request could not be read. Otherwise its author would wait without a reason, and a success
+// from before the base moved would stand.
+func (s *Service) postLoadError(ctx context.Context, pr host.PullRequest, err error) {
+	// The base may have moved because this very pull request was merged.
+	if ctx.Err() != nil || errors.Is(err, errMoved) {
+		return
+	}
+
+	for _, name := range []string{approvalsContext, rollUpContext} {
+		s.postStatuses(ctx, commitstatus.Status{
+			Commit:      pr.Head,
+			Context:     name,
+			State:       commitstatus.Error,
+			Description: commitstatus.Describe(noCondition("cannot read the pull request, and will retry: " + err.Error())),
+		})
+	}
+}
+
+// postTimeout limits the time to post one commit status.
+const postTimeout = 10 * time.Second
+
+// postStatuses posts the statuses of a pull request or a merge group to where they decide about its merge.
+func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Status) {
+	var scoped []commitstatus.Status
+	for _, status := range statuses {
+		status.Context = scopeContext(status.Context, s.cfg.Branch, s.cfg.Shard)
+		scoped = append(scoped, status)
+	}
+
+	if s.cfg.FindPipeline != nil {
+		s.pipelines.setStatuses(ctx, scoped, s.open)
+		return
+	}
+	for _, status := range scoped {
+		s.postMergeCheck(ctx, status)
+	}
+}
+
+// postMergeCheck posts one status, even during shutdown. It only logs a failure, because the poster retries it.
+func (s *Service) postMergeCheck(ctx context.Context, status commitstatus.Status) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
+	defer cancel()
+
+	status.MergeCheck = true
+	if err := s.cfg.Poster.Post(ctx, status); err != nil {
+		s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
+	}
 }
