@@ -1,12 +1,20 @@
 package planning
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Checks holds what the preflight and the dry runs of drains found before a plan started. They are not repeated while the plan is
@@ -95,4 +103,89 @@ func (s changeSet) containsAll(other changeSet) bool {
 		}
 	}
 	return true
+}
+
+// UpgradeAPI is the part of the Kubernetes API that the planner reads before a minor version upgrade; [kubeclient.PortForwarder]
+// implements it.
+type UpgradeAPI interface {
+	Kubernetes
+	ReadDeprecations(ctx context.Context, instances []string) kubeclient.Deprecations
+}
+
+// ErrNoKubernetes means that there are no credentials for the cluster's Kubernetes API.
+var ErrNoKubernetes = errors.New("no access to Kubernetes; give --keys-from-state or --kubeconfig")
+
+// upgradeCheckTimeout keeps an API server that hangs from delaying the plan.
+const upgradeCheckTimeout = 30 * time.Second
+
+// checkUpgrade warns about what a minor upgrade would break or wait for: removed APIs that are in use, and obstacles to draining
+// any worker, including those that are replaced only at a later minor version of the upgrade. It reports whether the check ran
+// and reached Kubernetes.
+func (d *draft) checkUpgrade(ctx context.Context, open func(context.Context) (UpgradeAPI, error)) (reached bool) {
+	if !d.minorUpgrade || d.Plan.Empty() {
+		return false
+	}
+	wanted, _ := topology.MinorVersion(d.manifests.KubernetesVersion)
+
+	limited, cancel := context.WithTimeout(ctx, upgradeCheckTimeout)
+	defer cancel()
+
+	api, err := open(limited)
+	if err == nil {
+		err = d.nodes.Err // the check also needs the nodes
+	}
+	if err != nil {
+		d.warnf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, "+
+			"is unknown: %v", wanted, err)
+		return false
+	}
+
+	var servers []string
+	workers := map[topology.Ref][]kube.Node{}
+	for _, instance := range d.State.Instances {
+		if instance.IsGone() || instance.IsInWarmPool() {
+			continue
+		}
+
+		node, hasJoined := d.nodes.ByInstance[instance.ID]
+		switch group := instance.Owner(); {
+		case instance.Role.ServesAPI():
+			servers = append(servers, instance.ID)
+		case instance.Role == topology.Worker && hasJoined && !group.IsZero():
+			workers[group] = append(workers[group], node)
+		}
+	}
+
+	deprecations := api.ReadDeprecations(limited, servers)
+	d.Warnings = append(d.Warnings, describeRemovedAPIs(deprecations, wanted, len(servers))...)
+
+	var drained drainedGroups
+	byName := func(a, b topology.Ref) int { return cmp.Compare(a.Name, b.Name) }
+	for _, group := range slices.SortedFunc(maps.Keys(workers), byName) {
+		drained.add(group.Name, kube.NodeGroup{Nodes: workers[group], Settings: d.Cluster.Rolling[group]})
+	}
+	d.rehearseGroups(ctx, api, drained)
+	return true
+}
+
+// describeRemovedAPIs returns a warning for each API in use that the wanted minor version no longer serves, and one more if some
+// API servers could not be queried.
+func describeRemovedAPIs(inUse kubeclient.Deprecations, wanted, servers int) (warnings []string) {
+	for _, api := range inUse.APIs {
+		if removed, known := topology.MinorVersion(api.RemovedRelease); known && removed <= wanted {
+			warnings = append(warnings, fmt.Sprintf(
+				"Kubernetes %s removes %s, which is still in use; migrate its clients first "+
+					"(the API server's audit log marks their requests with k8s.io/deprecated)",
+				api.RemovedRelease, api.Name,
+			))
+		}
+	}
+
+	if inUse.Err != nil {
+		warnings = append(warnings, fmt.Sprintf(
+			"whether APIs that Kubernetes 1.%d removes are in use is unknown for %d of %s: %v",
+			wanted, servers-inUse.Servers, printable.Count(servers, "API server"), inUse.Err,
+		))
+	}
+	return warnings
 }

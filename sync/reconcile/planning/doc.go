@@ -2,7 +2,7 @@
 //
 // It changes no AWS resource. Start with planner.go, where [Planner.Plan] goes through these steps:
 //
-//  1. Find out what to observe (kops.go), and read it from AWS (observe.go) and from Kubernetes (nodes.go).
+//  1. Find out what to observe (kops.go), and read it from AWS (observe.go) and from Kubernetes (kubernetes.go).
 //  2. Render the manifests with kops, and compute the differences (compare.go).
 //  3. Make room for a restore of etcd (restore.go), and leave out the drift that is only reported (drift.go).
 //  4. Check that AWS would accept the changes, and that the nodes could be drained (checks.go).

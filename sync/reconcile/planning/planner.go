@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -11,6 +12,8 @@ import (
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/etcdbackup"
@@ -252,4 +255,82 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	planned.Cost = estimateCost(p.Prices, planned.Planned)
 	planned.Warnings = append(planned.Warnings, listFinalWarnings(planned.Planned, planned.nodes)...)
 	return nil
+}
+
+// A draft is a plan that is being computed. Each step adds its refusals, warnings and notes to it.
+type draft struct {
+	Planned
+	// podsUnknown is set if a check that needs the pods could not list them.
+	podsUnknown bool
+	opts        Options
+
+	// manifests is the cluster as its manifests describe it. Unlike Cluster, it is never an intermediate upgrade step.
+	manifests desired.Cluster
+	// observed and nodes are what the manifests were compared with. Unlike State, observed lacks the files of the state store.
+	observed actual.State
+	nodes    nodeList
+
+	// minorUpgrade is set if an API server runs an older minor version than the desired one.
+	minorUpgrade bool
+	// probed is the control plane as it was observed for the order. Unlike ControlPlane, it is set even if no etcd member answered.
+	probed *health.ControlPlane
+	// replan plans again, and leaves the given fields as they are in AWS.
+	replan func(asFound map[topology.Ref][]string) diff.Plan
+}
+
+// newDraft starts the plan for an observed cluster.
+func newDraft(cluster desired.Cluster, observed actual.State, accepted desired.Settings, opts Options) *draft {
+	return &draft{
+		Planned: Planned{
+			State:         observed,
+			Accepted:      accepted,
+			SpecDigest:    cluster.SpecDigest,
+			Confirmations: newLedger(cluster, observed, accepted),
+			ImageWait:     opts.ImageWait,
+		},
+		opts:      opts,
+		manifests: cluster,
+	}
+}
+
+// warnf adds a warning to the plan.
+func (d *draft) warnf(format string, args ...any) {
+	d.Warnings = append(d.Warnings, fmt.Sprintf(format, args...))
+}
+
+// prefetched holds what a plan reads from S3 and STS. None of it depends on kops or on the observation of AWS.
+type prefetched struct {
+	identity *identity.Checker
+	stored   records.Stored
+	// err is the error from reading stored.
+	err error
+}
+
+// startPrefetch starts the reads from S3 and STS in the background. The caller must call wait before it returns.
+func (p Planner) startPrefetch(ctx context.Context, cluster desired.Cluster) (wait func() prefetched) {
+	read := prefetched{identity: p.Identity}
+	readIdentity := func() error { //nolint:unparam // the signature is that of RunConcurrently
+		read.identity = p.Identity.Prefetch(ctx, cluster)
+		return nil
+	}
+	readStore := func() (err error) {
+		// Load checks that the stores belong to this cluster, so nothing else is read before it.
+		if read.stored, err = p.Store.Load(ctx, cluster, p.Identity); err != nil {
+			return err
+		}
+		if p.Prefetch != nil && !cluster.Policy.Deletion {
+			p.Prefetch(ctx, cluster)
+		}
+		return nil
+	}
+
+	var reads sync.WaitGroup
+	if cluster.ConfigBase != "" { // planning reports a missing configBase later
+		reads.Go(func() { read.err = awsapi.RunConcurrently(readIdentity, readStore) })
+	}
+
+	return func() prefetched {
+		reads.Wait()
+		return read
+	}
 }
