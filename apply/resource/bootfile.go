@@ -87,8 +87,9 @@ func splitConfigFiles(files []topology.BootFile) (others, configuration []topolo
 	return others, configuration
 }
 
-// readArchive returns the archived boot files of a launch template version, or none if the state store's location is unknown.
-func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group, version string) ([]topology.BootFile, error) {
+// Read returns a group's archived boot files for a launch template version, or none if the state store's location is unknown.
+func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.BootFile, error) {
+	ids := b.ids()
 	if _, known := ids[topology.Ref{Kind: topology.KindStateStore}]; !known {
 		return nil, nil
 	}
@@ -116,11 +117,6 @@ func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group
 func groupWithBootFiles(r topology.Resource) (topology.AutoScalingGroup, bool) {
 	group, ok := r.(topology.AutoScalingGroup)
 	return group, ok && len(group.BootFiles) > 0
-}
-
-// Read returns the archived boot files of a group for a launch template version.
-func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.BootFile, error) {
-	return b.readArchive(ctx, b.ids(), group, version)
 }
 
 // Archive saves a group's boot files as those of a launch template version. It skips files that do not match the hash in the

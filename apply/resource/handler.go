@@ -121,7 +121,7 @@ func (h handler[T]) runCreate(ctx context.Context, want topology.Resource, known
 	if err != nil {
 		return nil, err
 	}
-	if err := requireIDs(known, topology.Dependencies(want)); err != nil {
+	if _, err := requireIDs(known, topology.Dependencies(want)); err != nil {
 		return nil, err
 	}
 
@@ -194,7 +194,7 @@ func (h handler[T]) runUpdate(ctx context.Context, change diff.Change, known top
 	if err != nil {
 		return nil, err
 	}
-	if err := requireIDs(known, append(topology.Dependencies(want), want.Ref())); err != nil {
+	if _, err := requireIDs(known, append(topology.Dependencies(want), want.Ref())); err != nil {
 		return nil, err
 	}
 

@@ -31,11 +31,6 @@ func (g Groups) TagInstance(ctx context.Context, instance, key, value string) er
 	return setEC2Tags(ctx, g.ec2, instance, tagChange{set: topology.Tags{key: value}})
 }
 
-// TagInstances is [Groups.TagInstance] for up to [awsapi.MaxTaggedResources] instances.
-func (g Groups) TagInstances(ctx context.Context, instances []string, key, value string) error {
-	return createEC2Tags(ctx, g.ec2, instances, topology.Tags{key: value})
-}
-
 // UntagInstance removes one tag from an instance.
 func (g Groups) UntagInstance(ctx context.Context, instance, key string) error {
 	return setEC2Tags(ctx, g.ec2, instance, tagChange{drop: []string{key}})

@@ -112,7 +112,7 @@ var mayInspectMessages = map[string]string{
 	"actual/discovery/apiendpoint.go":       "only its description says which load balancer a network interface belongs to",
 	"actual/discovery/leftovers.go":         "only its description says which load balancer a network interface belongs to",
 	"actual/discovery/targethealth.go":      "a Classic load balancer reports a draining instance only as text",
-	"apply/resource/templaterefusal.go":     "Auto Scaling uses one error code for all refusals",
+	"apply/resource/errors.go":              "Auto Scaling uses one error code for all refusals",
 	"internal/etcdclient/reach.go":          "proxies report a refused connection as text",
 	"internal/kubeclient/forward.go":        "client-go reports a refused upgrade as text",
 	"internal/kubeclient/readyz.go":         "the API server lists its checks as text",

@@ -67,7 +67,7 @@ func newReconcileFunc(t *testing.T, w *kopstest.World, manifest string) (step fu
 	if len(clusters) != 1 {
 		t.Fatalf("got %d clusters, want 1", len(clusters))
 	}
-	// Freeze the clock: in the last seconds of each quarter of an hour, a reconcile creates nothing (apply/resource/token.go).
+	// Freeze the clock: in the last seconds of each quarter of an hour, a reconcile creates nothing (apply/resource/create.go).
 	began := time.Now().Truncate(time.Hour)
 	env := newEnvironment(newTopologyBuilder(t, w))
 	env.Now = func() time.Time { return began }
