@@ -42,12 +42,7 @@ func checkElasticIPs(ctx context.Context, clients awsapi.Clients, in Input, find
 		address, found := addresses[id]
 		switch {
 		case !found:
-			findings.addProblem(users[id], condition.Of(condition.ReferenceNotFound,
-				"kind", "elastic IP",
-				"id", id,
-				"where", in.Region,
-				"field", "the id",
-			))
+			findings.addProblem(users[id], in.notFound("elastic IP", id, "the id"))
 		case aws.ToString(address.AssociationId) != "":
 			associatedWith := cmp.Or(aws.ToString(address.InstanceId), aws.ToString(address.NetworkInterfaceId))
 			findings.addProblem(users[id], condition.Of(condition.ElasticIPInUse,

@@ -40,12 +40,7 @@ func checkKeys(ctx context.Context, clients awsapi.Clients, in Input, findings *
 	return checkConcurrently(ctx, keys, findings, func(ctx context.Context, key string, findings *Findings) error {
 		out, err := clients.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
 		if awscall.IsNotFound(err) {
-			findings.addProblem(users[key], condition.Of(condition.ReferenceNotFound,
-				"kind", "KMS key",
-				"id", key,
-				"where", in.Region,
-				"field", "the key",
-			))
+			findings.addProblem(users[key], in.notFound("KMS key", key, "the key"))
 			return nil
 		}
 		if err != nil {

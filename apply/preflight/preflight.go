@@ -44,6 +44,11 @@ type Input struct {
 	Have     actual.State
 }
 
+// notFound returns the problem that the region lacks a resource which the manifests name. field is what the author must correct.
+func (in Input) notFound(kind, id, field string) condition.Condition {
+	return condition.Of(condition.ReferenceNotFound, "kind", kind, "id", id, "where", in.Region, "field", field)
+}
+
 // A Finding is a problem that an author or operator must fix before the plan can be applied.
 type Finding = actual.UnmetPrerequisite
 

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/instancetype"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -152,4 +156,152 @@ func countElasticIPs(ctx context.Context, api *ec2.Client) (int, error) {
 	// Addresses that AWS manages, such as those of Application Load Balancers, do not count against the quota.
 	counted := slices.DeleteFunc(out.Addresses, func(address ec2types.Address) bool { return address.ServiceManaged != "" })
 	return len(counted), nil
+}
+
+// An instanceClass is a set of instance families that share a vCPU quota (Amazon EC2 User Guide, "Amazon EC2 instance type
+// quotas"). It has one quota for on-demand instances, and one for spot instances.
+type instanceClass struct {
+	families               string // separated by spaces, as messages show them
+	onDemandCode, spotCode string
+}
+
+// instanceClasses identifies each family by the letters before the generation number, such as "m" for m5.large.
+var instanceClasses = []instanceClass{
+	{families: "a c d h i im is m r t z", onDemandCode: "L-1216C47A", spotCode: "L-34B43A08"},
+	{families: "f", onDemandCode: "L-74FC7D96", spotCode: "L-88CF9481"},
+	{families: "g gr vt", onDemandCode: "L-DB2E81BA", spotCode: "L-3819A6DF"},
+	{families: "inf", onDemandCode: "L-1945791B", spotCode: "L-B5D1601B"},
+	{families: "p", onDemandCode: "L-417A185B", spotCode: "L-7212CCBC"},
+	{families: "x", onDemandCode: "L-7295265B", spotCode: "L-E3A00192"},
+}
+
+// A vcpuPool is the instances that count against one vCPU quota: either the on-demand or the spot instances of a class.
+type vcpuPool struct {
+	instanceClass
+	isSpot bool
+}
+
+func (pool vcpuPool) quota() quota {
+	if pool.isSpot {
+		return quota{service: "ec2", code: pool.spotCode, what: "vCPUs of spot instances of the families " + pool.families}
+	}
+	return quota{service: "ec2", code: pool.onDemandCode, what: "vCPUs of on-demand instances of the families " + pool.families}
+}
+
+// A vcpuUsage is what one instance counts against the quota of its pool.
+type vcpuUsage struct {
+	pool  vcpuPool
+	vcpus int
+}
+
+// findVCPUUsage returns the pool of an instance type, and the type's number of vCPUs. ok is false for an unknown type, and for a
+// type in none of the instanceClasses. Those have their own quotas, which are not checked.
+func findVCPUUsage(name string, isSpot bool) (usage vcpuUsage, ok bool) {
+	instanceType, known := instancetype.Find(name)
+	familyEnd := strings.IndexAny(name, "0123456789-")
+	if !known || familyEnd < 0 {
+		return vcpuUsage{}, false
+	}
+
+	for _, class := range instanceClasses {
+		if slices.Contains(strings.Fields(class.families), name[:familyEnd]) {
+			pool := vcpuPool{instanceClass: class, isSpot: isSpot}
+			return vcpuUsage{pool: pool, vcpus: instanceType.VCPUs}, true
+		}
+	}
+	return vcpuUsage{}, false
+}
+
+// vcpuDemands returns the vCPUs that the plan's additional instances need, for each quota. The demands share a single query of
+// the running instances.
+func vcpuDemands(ctx context.Context, clients awsapi.Clients, in Input) []demand {
+	countByPool := sync.OnceValues(func() (map[vcpuPool]int, error) { return countVCPUs(ctx, clients.EC2) })
+	newDemand := func(pool vcpuPool) *demand {
+		used := func() (int, error) {
+			byPool, err := countByPool()
+			if err != nil {
+				return 0, err
+			}
+			return byPool[pool], nil
+		}
+		return &demand{quota: pool.quota(), used: used}
+	}
+
+	demands := map[string]*demand{}
+	for _, up := range findScaleUps(in) {
+		for _, share := range splitOnDemandAndSpot(up) {
+			usage, ok := smallestVCPUUsage(instanceTypesOf(up.group, up.template), share.isSpot)
+			if !ok || share.count == 0 {
+				continue
+			}
+
+			code := usage.pool.quota().code
+			if demands[code] == nil {
+				demands[code] = newDemand(usage.pool)
+			}
+			demands[code].add(up.group.Ref(), share.count*usage.vcpus)
+		}
+	}
+
+	var list []demand
+	for _, code := range slices.Sorted(maps.Keys(demands)) {
+		list = append(list, *demands[code])
+	}
+	return list
+}
+
+// A marketShare is a number of new instances that are either all on-demand or all spot.
+type marketShare struct {
+	count  int
+	isSpot bool
+}
+
+// splitOnDemandAndSpot divides the new instances into on-demand and spot, as the group's template and mixed instances policy
+// would.
+func splitOnDemandAndSpot(up scaleUp) []marketShare {
+	if up.group.Mixed.IsZero() && up.template.Spot.MaxPrice != "" {
+		return []marketShare{{count: up.count, isSpot: true}}
+	}
+
+	onDemand := up.group.Mixed.OnDemandCount(up.count)
+	return []marketShare{
+		{count: onDemand},
+		{count: up.count - onDemand, isSpot: true},
+	}
+}
+
+// smallestVCPUUsage returns the usage of the type with the fewest vCPUs, so that no plan is refused because of a type that AWS
+// might not choose.
+func smallestVCPUUsage(types []string, isSpot bool) (smallest vcpuUsage, found bool) {
+	for _, name := range types {
+		usage, known := findVCPUUsage(name, isSpot)
+		if !known {
+			continue
+		}
+		if !found || usage.vcpus < smallest.vcpus {
+			smallest = usage
+			found = true
+		}
+	}
+	return smallest, found
+}
+
+// countVCPUs counts the vCPUs of all pending and running instances in the region by pool, including those of other clusters.
+func countVCPUs(ctx context.Context, api *ec2.Client) (map[vcpuPool]int, error) {
+	instances, err := awsapi.Instances(ctx, api, &ec2.DescribeInstancesInput{
+		MaxResults: aws.Int32(1000),
+		Filters:    []ec2types.Filter{awsapi.Filter("instance-state-name", "pending", "running")},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("count the vCPUs of the region's instances: %w", err)
+	}
+
+	used := map[vcpuPool]int{}
+	for _, instance := range instances {
+		isSpot := instance.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot
+		if usage, ok := findVCPUUsage(string(instance.InstanceType), isSpot); ok {
+			used[usage.pool] += usage.vcpus
+		}
+	}
+	return used, nil
 }

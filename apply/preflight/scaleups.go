@@ -1,8 +1,6 @@
 package preflight
 
-import (
-	"github.com/quorate/quorate/internal/topology"
-)
+import "github.com/quorate/quorate/internal/topology"
 
 // A scaleUp is a number of instances that the plan adds to a group.
 type scaleUp struct {

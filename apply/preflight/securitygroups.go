@@ -41,12 +41,7 @@ func checkSecurityGroups(ctx context.Context, clients awsapi.Clients, in Input, 
 		vpc, found := vpcByGroup[id]
 		switch {
 		case !found:
-			findings.addProblem(users[id], condition.Of(condition.ReferenceNotFound,
-				"kind", "security group",
-				"id", id,
-				"where", in.Region,
-				"field", "the id",
-			))
+			findings.addProblem(users[id], in.notFound("security group", id, "the id"))
 		case vpc != clusterVPC:
 			findings.addProblem(users[id], condition.Of(condition.SecurityGroupElsewhere, "id", id, "other", vpc, "vpc", clusterVPC))
 		}
