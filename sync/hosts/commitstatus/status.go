@@ -1,7 +1,7 @@
 // Package commitstatus posts commit statuses, which tell authors what happened to their commits.
 //
 // Start with [Status] and [Poster]. Posters wrap each other. A [Spool] queues what could not be posted yet, drops duplicates
-// and limits the rate (pace.go). It wraps the destination: a Git host (package host), or the Git notes of a plain repository
+// and limits the rate (entry.go). It wraps the destination: a Git host (package host), or the Git notes of a plain repository
 // (notes.go).
 package commitstatus
 
