@@ -183,7 +183,8 @@ func (p progress) withWork(cluster Cluster, outcome Outcome) progress {
 
 	p.Failed = p.hasFailed(outcome)
 
-	// The clusters that this one waits for may need its slot. It is kept until no node is out of service. A paused cluster cannot
+	// The clusters that this one waits for may need its slot: with atOnce: 1, prod could hold the only slot and wait for staging
+	// to recover, while staging's fix waits for that slot. It is kept until no node is out of service. A paused cluster cannot
 	// ask for a new admission, so the lack of one must not hand its change to the next cluster.
 	mustYield := outcome.WaitsForOthers || (p.Busy == "" && !outcome.Paused)
 	if outcome.Done || (mustYield && !outcome.AtWork) {

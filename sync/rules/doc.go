@@ -4,7 +4,7 @@
 // Two pure functions evaluate them:
 //
 //   - [Rules.RequiredApprovals] says who must approve a pull request before it is merged.
-//   - [Rules.Decide] says whether a merged change may be applied now. It runs the gates in gates.go in order.
+//   - [Rules.Decide] says whether a merged change may be applied now. It runs the gates in decide.go in order.
 //
 // These rules do not protect etcd quorum. Package apply/quorum decides whether an instance may be taken out of
 // service, and no rule can override it.

@@ -158,8 +158,8 @@ func (e evaluation) checkPeersObserved() Verdict {
 	return proceed
 }
 
-// unobservedVerdict waits for a cluster that may have failed or be at work, for all that the service knows. That cluster need not
-// make progress, so it is not in [Verdict.WaitsFor].
+// unobservedVerdict makes a change wait for a cluster that may have failed or be at work, for all that the service knows. That cluster
+// need not make progress, so it is not in [Verdict.WaitsFor].
 func unobservedVerdict(other ClusterState) Verdict {
 	return Verdict{Answer: Wait, Reason: condition.Of(condition.OtherUnobserved, "cluster", other.Cluster)}
 }

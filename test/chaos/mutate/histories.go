@@ -340,13 +340,13 @@ var companyPromises = []promise{
 		name:  "a closed window stops a rollout",
 		rule:  "hold|held-commit",
 		needs: `closes-in`,
-		edits: []edit{runAfter("sync/rules/gates.go", "checkWindows() Verdict {", "return proceed")},
+		edits: []edit{runAfter("sync/rules/decide.go", "checkWindows() Verdict {", "return proceed")},
 	},
 	{
 		name:  "a freeze stops a rollout",
 		rule:  "hold|held-commit",
 		needs: `freeze`,
-		edits: []edit{runAfter("sync/rules/gates.go", "checkFreezes() Verdict {", "return proceed")},
+		edits: []edit{runAfter("sync/rules/decide.go", "checkFreezes() Verdict {", "return proceed")},
 	},
 	{
 		name:  "a revert passes a freeze",
