@@ -54,6 +54,14 @@ func hasEtcdSetup(have topology.Topology, group topology.AutoScalingGroup, want 
 // withEtcdSetupHashes adds a hash of the etcd manifests and versions to the control plane's launch templates, so that changing
 // them replaces the instances. A template version that kops created has no hash, and gets none while it is in use and the setup
 // is unchanged. Taking over a cluster from kops or reverting a commit therefore replaces no instance.
+//
+// Take the groups a, b and c, which kops has created with etcd 3.5.13:
+//
+//   - Without any hash, a commit that asks for 3.5.17 would change only files in the state store, which etcd-manager reads at
+//     startup. No template would differ, so the members would go on running 3.5.13.
+//   - With a hash from the start, the first plan would replace all three nodes, although the manifests are those that kops applied.
+//   - The state store alone cannot decide between the two. It has 3.5.17 before a is replaced, so b and c would then seem unchanged,
+//     and keep their nodes. The instances and the template versions therefore count too.
 func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.Topology, error) {
 	var versions []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {

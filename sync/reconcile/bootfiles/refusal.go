@@ -2,6 +2,7 @@ package bootfiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsfields"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
@@ -94,4 +96,31 @@ func (f TopologyBuilder) refuseRecreation(ctx context.Context, c desired.Cluster
 		}
 	}
 	return nil
+}
+
+// checkFields checks the manifests against the schema of a kops version. It returns warnings about fields that kops would ignore,
+// or a [RefusalError].
+func (f TopologyBuilder) checkFields(ctx context.Context, c desired.Cluster, version string) (warnings []string, err error) {
+	if f.Schema == nil || f.Schema(ctx) == nil {
+		return nil, nil
+	}
+
+	refusals, ignored, err := c.CheckFields(version, f.Schema(ctx))
+	if errors.Is(err, kopsfields.ErrNoKops) {
+		return nil, nil // the renderer reports the missing kops
+	}
+
+	// The fields that were refused before an error are the more useful answer.
+	if len(refusals) > 0 {
+		return nil, RefusalError{Problems: refusals}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("check the fields of the manifests: %w", err)
+	}
+
+	for _, problem := range ignored {
+		problem.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
+		warnings = append(warnings, problem.String())
+	}
+	return warnings, nil
 }
