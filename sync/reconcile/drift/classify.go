@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -237,4 +238,93 @@ func partsOf(findings []Finding) (parts []string) {
 		parts = append(parts, f.part)
 	}
 	return parts
+}
+
+// requestConfirmations returns the findings whose correction is confirmed. If there are none, it adds the open requests to the
+// report.
+func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) {
+	if c.Confirmations == nil || report.Refused {
+		return nil
+	}
+
+	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.NeedsConfirmation() })
+
+	// A finding that is not recorded yet has no serial to derive an ID from.
+	isUnrecorded := func(f Finding) bool { return f.Serial == 0 }
+	if len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
+		return nil
+	}
+
+	conflicts := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.Conflicts })
+	overwrite := c.newRequest("apply these manifests, and overwrite the drift that is in their way", conflicts)
+	correct := c.newRequest("correct all of this drift", all)
+	switch {
+	case correct.Confirmed:
+		c.Confirmations.Add(correct)
+		return all
+	case len(conflicts) > 0 && overwrite.Confirmed:
+		c.Confirmations.Add(overwrite)
+		return conflicts
+	case len(conflicts) > 0:
+		report.Overwrite = c.Confirmations.Add(overwrite)
+	}
+	report.Correct = c.Confirmations.Add(correct)
+	return nil
+}
+
+// newRequest returns a confirmation request whose ID covers each finding's actual value, desired value and serial, a number that
+// is new each time the drift appears. A field that drifts again later therefore needs a new ID.
+func (c *classifier) newRequest(effect string, findings []Finding) confirm.Request {
+	var facts []string
+	for _, f := range findings {
+		facts = append(facts, fmt.Sprintf("%s %q %q %d", f.key(), f.Value, f.Want, f.Serial))
+	}
+	slices.Sort(facts)
+	return c.Confirmations.Request(confirm.CorrectDrift, effect, confirm.ListFact(facts))
+}
+
+// listRecreations returns the changes that create the deleted groups again, each followed by its hooks and policies. They come from
+// the last applied manifests, so that a commit which waits for a window does not reach AWS with them.
+func (c *classifier) listRecreations(findings []Finding) (changes []diff.Change) {
+	deleted := slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return !f.recreatesGroup() })
+	if len(deleted) == 0 {
+		return nil
+	}
+
+	applied, _ := c.history.Applied.loadTopology(c.Cluster.Topology)
+	isMissing := func(ref topology.Ref) bool {
+		_, exists := c.Have.Get(ref)
+		return !exists && ref.Kind != topology.KindGiven
+	}
+
+	// A control-plane group that has lost a volume too needs a new etcd member, which is more than capacity.
+	lacksVolume := slices.ContainsFunc(topology.EtcdVolumes(applied), func(volume topology.Volume) bool { return isMissing(volume.Ref()) })
+
+	for _, finding := range deleted {
+		group, wasApplied := topology.Find[topology.AutoScalingGroup](applied, finding.Ref)
+		if !wasApplied || slices.ContainsFunc(topology.Dependencies(group), isMissing) {
+			continue
+		}
+		if lacksVolume && diff.HostsEtcdMember(group) {
+			continue
+		}
+
+		// The group launches the latest version of its template, and the state store still has the boot files of that.
+		group.BootFiles = nil
+		group.BootFilesPending = ""
+		changes = append(changes, diff.Change{Ref: finding.Ref, Effect: diff.Create, Want: group})
+
+		for ref, resource := range applied.All() {
+			isPartOfGroup := ref.Kind == topology.KindLifecycleHook || ref.Kind == topology.KindScalingPolicy
+			if isPartOfGroup && slices.Contains(topology.Dependencies(resource), finding.Ref) {
+				changes = append(changes, diff.Change{Ref: ref, Effect: diff.Create, Want: resource})
+			}
+		}
+	}
+	return changes
+}
+
+// recreatesGroup reports whether the finding is a deleted group that is to be corrected.
+func (f Finding) recreatesGroup() bool {
+	return f.Ref.Kind == topology.KindAutoScalingGroup && categoryOf(f) == resourceMissing && !f.Blocked()
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -12,7 +14,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // A Role determines how a process uses the history.
@@ -196,3 +200,74 @@ func (t *Tracker) save(ctx context.Context, next History) error {
 	t.saved = next
 	return nil
 }
+
+// News is what one check has learned about a drift that it does not correct: that it exists, or who has made it.
+type News struct {
+	Resource, Path string
+	// Have and Want are empty if the drift was corrected before CloudTrail had its cause.
+	Have, Want string
+	Event      *Event
+}
+
+// listNews compares the history before a check with the one after it.
+func listNews(before, after History, findings []Finding) (all []News) {
+	for _, key := range slices.Sorted(maps.Keys(after.Traces)) {
+		trace := after.Traces[key]
+		news := News{Event: trace.Event}
+		news.Resource, news.Path, _ = strings.Cut(key, " ")
+		isNews := trace.Event != nil && before.Traces[key].Event == nil
+
+		if at := slices.IndexFunc(findings, func(f Finding) bool { return f.key() == key }); at >= 0 {
+			_, wasSeen := before.Seen[key]
+			isNews = findings[at].Blocked() && (isNews || !wasSeen)
+			news.Have = findings[at].Have
+			news.Want = findings[at].Want
+		}
+
+		if isNews {
+			all = append(all, news)
+		}
+	}
+	return all
+}
+
+// A Store loads and saves the [History] of one cluster.
+type Store interface {
+	Load(ctx context.Context) (History, error)
+	Save(ctx context.Context, h History) error
+}
+
+// NewStateStore returns a Store that keeps the history in the cluster's folder of the state store.
+func NewStateStore(s *state.Store) Store { return stateStore{store: s} }
+
+type stateStore struct{ store *state.Store }
+
+const document = "drift.json"
+
+func (s stateStore) Load(ctx context.Context) (History, error) {
+	h, _, err := state.Get[History](ctx, s.store, document)
+	return h, err
+}
+
+func (s stateStore) Save(ctx context.Context, h History) error {
+	return state.Update(ctx, s.store, document, func(old *History) error {
+		*old = h
+		return nil
+	})
+}
+
+// A File keeps the history on the local disk, for a service that may not write to the state store. It is a cache: if it
+// is missing or damaged, the history starts again.
+type File string
+
+// Load never fails.
+func (f File) Load(context.Context) (History, error) {
+	var h History
+	if durable.ReadJSON(string(f), &h) != nil {
+		return History{}, nil //nolint:nilerr // it is a cache
+	}
+	return h, nil
+}
+
+// Save replaces the file, and creates its directory.
+func (f File) Save(_ context.Context, h History) error { return durable.WriteJSON(string(f), h) }

@@ -2,7 +2,7 @@
 //
 // A planner creates any cluster that AWS does not list. With another account's credentials, or after one empty response, it would
 // create an empty cluster next to the real one. To prevent that, each reconcile records the cluster's [Identity] next to the
-// state store (record.go), and the next one compares it with AWS (check.go, loss.go):
+// state store (record.go), and the next one compares it with AWS (check.go):
 //
 //   - Another account or region is an error, and nothing is planned.
 //   - If the VPC or a volume is not listed, but AWS finds it by ID, that is an error, and the next reconcile tries again. The

@@ -5,9 +5,12 @@
 package pinning
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
@@ -110,4 +113,180 @@ func (p imagePinner) adoptPin(ctx context.Context, cluster desired.Cluster, requ
 
 	p.oldPins[request.Group] = pin
 	return nil
+}
+
+// imagePinner decides which AMI each group gets.
+type imagePinner struct {
+	state actual.State
+	// oldPins are the pins from before this plan, by Auto Scaling group. For a group without a stored pin, it is derived from the
+	// launch template.
+	oldPins map[topology.Ref]desired.ImagePin
+	// mayFollow is false while automatic image updates (quorate.dev/follow-image) have to wait, such as during a rollout.
+	mayFollow bool
+}
+
+func (p imagePinner) resolveImage(name string) string {
+	return p.state.Bindings[topology.Ref{Kind: topology.KindImage, Name: name}]
+}
+
+func (p imagePinner) amiExists(ami string) bool { return p.state.Facts.AMIs[ami].Exists }
+
+// decidePins returns one image for each request, in the same order.
+func (p imagePinner) decidePins(requests []desired.ImageRequest) Images {
+	images := make(Images, len(requests))
+	var undecided []int
+	for i, request := range requests {
+		image := Image{ImageRequest: request, Latest: p.resolveImage(request.Name)}
+		action := p.chooseAction(image)
+		image.Pin = p.newPin(image, action)
+		image.Follows = action == followImage
+		images[i] = image
+
+		if action == shareAMI {
+			undecided = append(undecided, i)
+		}
+	}
+
+	// The copy keeps the choice for one undecided group from influencing that for the next.
+	others := slices.Clone(images)
+	for _, i := range undecided {
+		images[i].Pin.AMI = cmp.Or(p.sharedAMI(images[i].ImageRequest, others), images[i].Latest)
+	}
+
+	for i := range images {
+		image := &images[i]
+		image.Deregistered = image.Pin.AMI != "" && !p.amiExists(image.Pin.AMI)
+		image.Pin.Previous = p.previousPin(*image)
+	}
+	return images
+}
+
+// A pinAction says where a group's AMI comes from.
+type pinAction int
+
+const (
+	keepPin     pinAction = iota
+	revertPin             // the previous AMI, because a commit reverts the change
+	refreshPin            // the latest AMI, because a commit asks for it
+	followImage           // the latest AMI, without a commit
+	shareAMI              // the AMI of the other groups with that image name, because the group or its image name is new
+)
+
+// chooseAction decides what happens to the pin of a group.
+func (p imagePinner) chooseAction(image Image) pinAction {
+	old, pinned := p.oldPins[image.Group]
+
+	isNew := func(text, recorded string) bool { return text != "" && text != recorded }
+	groupRefreshes := isNew(image.GroupRefresh, old.GroupRefresh)
+	clusterRefreshes := pinned && isNew(image.ClusterRefresh, old.ClusterRefresh)
+	isRenamed := !image.Default && image.Name != old.Name
+	hasNewerImage := image.Latest != "" && image.Latest != old.AMI
+
+	switch {
+	case pinned && p.isReverted(image.ImageRequest, old):
+		return revertPin
+	case groupRefreshes, clusterRefreshes:
+		return refreshPin
+	case !pinned, isRenamed:
+		return shareAMI
+	case image.Follow && p.mayFollow && hasNewerImage:
+		return followImage
+	}
+	return keepPin
+}
+
+// newPin returns the pin that an action gives a group.
+func (p imagePinner) newPin(image Image, action pinAction) desired.ImagePin {
+	old := p.oldPins[image.Group]
+	pin := desired.ImagePin{Name: image.Name, ClusterRefresh: image.ClusterRefresh, GroupRefresh: image.GroupRefresh}
+
+	switch action {
+	case keepPin:
+		pin.AMI = old.AMI
+		pin.Name = old.Name
+		pin.Followed = old.Followed
+	case revertPin:
+		pin.AMI = old.Previous.AMI
+		pin.Name = old.Previous.Name
+	case refreshPin:
+		pin.AMI = image.Latest
+	case followImage:
+		pin.AMI = image.Latest
+		pin.Followed = true
+	case shareAMI:
+		// decidePins sets the AMI once the other groups have theirs.
+	}
+	return pin
+}
+
+// isReverted reports whether a commit reverts the change that moved the pin, while the group still uses the previous AMI.
+func (p imagePinner) isReverted(request desired.ImageRequest, pin desired.ImagePin) bool {
+	matches := func(other desired.ImagePin) bool {
+		sameName := request.Default || request.Name == other.Name
+		return sameName && request.ClusterRefresh == other.ClusterRefresh && request.GroupRefresh == other.GroupRefresh
+	}
+
+	before := pin.Previous
+	if before == nil || !matches(*before) {
+		return false
+	}
+	stoppedFollowing := pin.Followed && !request.Follow
+	return (!matches(pin) || stoppedFollowing) && p.isInUse(request, before.AMI)
+}
+
+func (p imagePinner) isInUse(request desired.ImageRequest, ami string) bool {
+	return p.amiExists(ami) && slices.Contains(p.state.Facts.TemplateAMIs[request.Template], ami)
+}
+
+// previousPin returns the oldest earlier pin whose AMI the group still uses, or nil.
+func (p imagePinner) previousPin(image Image) *desired.ImagePin {
+	old := p.oldPins[image.Group]
+	for _, pin := range []*desired.ImagePin{old.Previous, &old} {
+		if pin != nil && pin.AMI != image.Pin.AMI && p.isInUse(image.ImageRequest, pin.AMI) {
+			kept := *pin
+			kept.Previous = nil
+			return &kept
+		}
+	}
+	return nil
+}
+
+// sharedAMI returns the existing AMI that most other groups use for the same image name, or "" if there is none. Groups that the
+// commit removes count too, so that renaming a group does not change its image.
+func (p imagePinner) sharedAMI(request desired.ImageRequest, others []Image) (ami string) {
+	pins := map[topology.Ref]desired.ImagePin{}
+	maps.Copy(pins, p.oldPins)
+	for _, image := range others {
+		pins[image.Group] = image.Pin
+	}
+
+	counts := map[string]int{}
+	for _, pin := range pins {
+		sameRefresh := request.ClusterRefresh == "" || request.ClusterRefresh == pin.ClusterRefresh
+		if pin.Name == request.Name && p.amiExists(pin.AMI) && sameRefresh {
+			counts[pin.AMI]++
+		}
+	}
+
+	for _, other := range slices.Sorted(maps.Keys(counts)) {
+		if counts[other] > counts[ami] {
+			ami = other
+		}
+	}
+	return ami
+}
+
+// templateAMI returns the AMI in the newest version of a launch template, or "" if there is no template.
+func (p imagePinner) templateAMI(ref topology.Ref) string {
+	template, _ := topology.Find[topology.LaunchTemplate](p.state.Topology, ref)
+	return cmp.Or(p.resolveImage(template.Image), template.Image)
+}
+
+// mayHaveResolvedTo reports whether the image name may have resolved to the AMI in the past.
+func (p imagePinner) mayHaveResolvedTo(name, ami string) bool {
+	if strings.HasPrefix(name, "ami-") {
+		return false
+	}
+	image := p.state.Facts.AMIs[ami]
+	return desired.IsFloatingImage(name) || !image.Exists || strings.HasSuffix(name, image.Name)
 }
