@@ -87,8 +87,9 @@ func splitConfigFiles(files []topology.BootFile) (others, configuration []topolo
 	return others, configuration
 }
 
-// readArchive returns the archived boot files of a launch template version, or none if the state store's location is unknown.
-func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group, version string) ([]topology.BootFile, error) {
+// Read returns a group's archived boot files for a launch template version, or none if the state store's location is unknown.
+func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.BootFile, error) {
+	ids := b.ids()
 	if _, known := ids[topology.Ref{Kind: topology.KindStateStore}]; !known {
 		return nil, nil
 	}
@@ -116,11 +117,6 @@ func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group
 func groupWithBootFiles(r topology.Resource) (topology.AutoScalingGroup, bool) {
 	group, ok := r.(topology.AutoScalingGroup)
 	return group, ok && len(group.BootFiles) > 0
-}
-
-// Read returns the archived boot files of a group for a launch template version.
-func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.BootFile, error) {
-	return b.readArchive(ctx, b.ids(), group, version)
 }
 
 // Archive saves a group's boot files as those of a launch template version. It skips files that do not match the hash in the
@@ -152,15 +148,15 @@ func (b BootFiles) writeForLatest(ctx context.Context, want topology.Resource) e
 	return b.writeFiles(ctx, ids, group.BootFiles)
 }
 
-// waitForContent returns the wait error for a file or user data whose content cannot be rendered yet.
-func waitForContent(why string) error {
+// contentUnknownError returns the wait error for a file or user data whose content cannot be rendered yet.
+func contentUnknownError(why string) error {
 	return condition.WaitIdle(condition.Of(condition.ContentUnknown, "why", why))
 }
 
 // checkBootFilesKnown returns a wait error if want is a group whose boot files cannot be rendered yet.
 func checkBootFilesKnown(want topology.Resource) error {
 	if group, ok := want.(topology.AutoScalingGroup); ok && group.BootFilesPending != "" {
-		return waitForContent(group.BootFilesPending)
+		return contentUnknownError(group.BootFilesPending)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (g Groups) Suspend(ctx context.Context, group string, processes []string) e
 	}
 
 	_, err := g.api.SuspendProcesses(ctx, &autoscaling.SuspendProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // Resume resumes scaling processes. It makes no call for an empty list, which would mean all of them.
@@ -76,7 +76,7 @@ func (g Groups) Resume(ctx context.Context, group string, processes []string) er
 	}
 
 	_, err := g.api.ResumeProcesses(ctx, &autoscaling.ResumeProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // ActiveInstances returns the instances that count towards the group's capacity: all that are not in the warm pool, terminating
@@ -98,7 +98,7 @@ const (
 func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
 	err := awsapi.ForEachBatch(groupTags(group, tags.set, propagate), awsapi.MaxGroupTagChanges, func(batch []asgtypes.Tag) error {
 		_, err := g.api.CreateOrUpdateTags(ctx, &autoscaling.CreateOrUpdateTagsInput{Tags: batch})
-		return WaitIfBusy(err, GroupBusy)
+		return RequeueIfBusy(err, GroupBusy)
 	})
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, pr
 	}
 	return awsapi.ForEachBatch(removed, awsapi.MaxGroupTagChanges, func(batch []asgtypes.Tag) error {
 		_, err := g.api.DeleteTags(ctx, &autoscaling.DeleteTagsInput{Tags: batch})
-		return WaitIfBusy(err, GroupBusy)
+		return RequeueIfBusy(err, GroupBusy)
 	})
 }
 
@@ -138,7 +138,7 @@ func (g Groups) SetMinSize(ctx context.Context, group topology.AutoScalingGroup,
 	}
 
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // DetachClassic detaches a Classic load balancer from all groups of the cluster. It lists the groups in AWS, because a group may
@@ -159,7 +159,7 @@ func (g Groups) DetachClassic(ctx context.Context, name string) error {
 			LoadBalancerNames:    []string{name},
 		})
 		if err != nil {
-			return WaitIfBusy(err, GroupBusy)
+			return RequeueIfBusy(err, GroupBusy)
 		}
 	}
 	return nil
@@ -176,7 +176,7 @@ func (g Groups) Unpin(ctx context.Context, group string) error {
 	if _, isDenied := awscall.DeniedAction(err); isDenied || IsTemplateRefused(err) {
 		return nil // following $Latest is optional, and the group may be unable to launch it
 	}
-	return WaitIfBusy(err, GroupBusy)
+	return RequeueIfBusy(err, GroupBusy)
 }
 
 // setVersionInput returns the request that sets a group to the given version of its current launch template. It preserves the
@@ -200,4 +200,71 @@ func setVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscali
 		InstancesDistribution: policy.InstancesDistribution,
 	}
 	return in
+}
+
+// templateOrMixedPolicy returns either the launch template, or a mixed instances policy that contains it. The other result is
+// nil, because AWS accepts exactly one of the two.
+func templateOrMixedPolicy(
+	want topology.AutoScalingGroup,
+	template *asgtypes.LaunchTemplateSpecification,
+) (*asgtypes.LaunchTemplateSpecification, *asgtypes.MixedInstancesPolicy) {
+	mixed := want.Mixed
+	if mixed.IsZero() {
+		return template, nil
+	}
+
+	policy := &asgtypes.MixedInstancesPolicy{
+		LaunchTemplate: &asgtypes.LaunchTemplate{LaunchTemplateSpecification: template},
+		// Every field is sent, because AWS keeps the old value of an omitted one. An empty SpotMaxPrice removes the price limit.
+		InstancesDistribution: &asgtypes.InstancesDistribution{
+			OnDemandAllocationStrategy:          aws.String(mixed.OnDemandStrategy),
+			OnDemandBaseCapacity:                aws.Int32(int32(mixed.OnDemandBase)),
+			OnDemandPercentageAboveBaseCapacity: aws.Int32(int32(mixed.OnDemandPercent)),
+			SpotAllocationStrategy:              aws.String(mixed.SpotStrategy),
+			SpotInstancePools:                   awsapi.Int32OrNil(mixed.SpotPools),
+			SpotMaxPrice:                        aws.String(mixed.SpotMaxPrice),
+		},
+	}
+	for _, override := range mixed.Overrides {
+		policy.LaunchTemplate.Overrides = append(policy.LaunchTemplate.Overrides, templateOverride(override))
+	}
+	return nil, policy
+}
+
+func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverrides {
+	if o.InstanceType != "" {
+		return asgtypes.LaunchTemplateOverrides{InstanceType: aws.String(o.InstanceType)}
+	}
+
+	wanted := o.Requirements
+	requirements := &asgtypes.InstanceRequirements{
+		VCpuCount: &asgtypes.VCpuCountRequest{
+			Min: aws.Int32(int32(wanted.VCPUs.Min)),
+			Max: awsapi.Int32OrNil(wanted.VCPUs.Max),
+		},
+		MemoryMiB: &asgtypes.MemoryMiBRequest{
+			Min: aws.Int32(int32(wanted.MemoryMiB.Min)),
+			Max: awsapi.Int32OrNil(wanted.MemoryMiB.Max),
+		},
+		ExcludedInstanceTypes: wanted.Excluded,
+		BurstablePerformance:  asgtypes.BurstablePerformance(wanted.Burstable),
+	}
+	return asgtypes.LaunchTemplateOverrides{InstanceRequirements: requirements}
+}
+
+// currentTemplateSpec returns the launch template version that the group uses now. A change of the mixed instances policy must
+// keep that version, because Quorate changes versions only in a rolling update, after checking etcd quorum.
+func (g Groups) currentTemplateSpec(ctx context.Context, group topology.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, error) {
+	live, err := g.Describe(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+
+	spec := awsapi.LaunchTemplateOf(live)
+	if spec == nil {
+		return nil, fmt.Errorf("group %s has no launch template", group.Name)
+	}
+
+	// AWS returns both the ID and the name, but accepts only one of them.
+	return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: spec.LaunchTemplateId, Version: spec.Version}, nil
 }

@@ -13,7 +13,7 @@ import (
 // DetachVolume detaches a volume. The request names the instance, so it fails if the volume has moved to another one.
 func (c *Client) DetachVolume(ctx context.Context, volume, instance string, force bool) error {
 	_, err := c.clients.EC2.DetachVolume(ctx, &ec2.DetachVolumeInput{VolumeId: &volume, InstanceId: &instance, Force: &force})
-	return WaitIfBusy(err, BusyWith("the volume"))
+	return RequeueIfBusy(err, BusyWith("the volume"))
 }
 
 // SetMark sets one tag on a group. The tag is not propagated to instances.
@@ -29,11 +29,6 @@ func (g Groups) Unmark(ctx context.Context, group string, keys []string) error {
 // TagInstance sets one tag on an instance.
 func (g Groups) TagInstance(ctx context.Context, instance, key, value string) error {
 	return setEC2Tags(ctx, g.ec2, instance, tagChange{set: topology.Tags{key: value}})
-}
-
-// TagInstances is [Groups.TagInstance] for up to [awsapi.MaxTaggedResources] instances.
-func (g Groups) TagInstances(ctx context.Context, instances []string, key, value string) error {
-	return createEC2Tags(ctx, g.ec2, instances, topology.Tags{key: value})
 }
 
 // UntagInstance removes one tag from an instance.
