@@ -41,15 +41,12 @@ const (
 // CanDetach reports whether the volume may be detached without force: its holder has stopped, or is stopping.
 func (v EtcdVolume) CanDetach(now time.Time) bool {
 	isStopping := v.InstanceState == "shutting-down" || v.InstanceState == "stopping"
-	return v.isHolderStopped(now) || isStopping
+	return v.CanForceDetach(now) || isStopping
 }
 
-// CanForceDetach reports whether the volume may be detached by force: its holder has stopped.
-func (v EtcdVolume) CanForceDetach(now time.Time) bool { return v.isHolderStopped(now) }
-
-// isHolderStopped reports whether the instance that has the volume attached is certain not to run. If EC2 does not list the
+// CanForceDetach reports whether the volume may be detached by force: its holder is certain not to run. If EC2 does not list that
 // instance, the attachment must be more than an hour old: a newer instance may just not be listed yet.
-func (v EtcdVolume) isHolderStopped(now time.Time) bool {
+func (v EtcdVolume) CanForceDetach(now time.Time) bool {
 	switch v.InstanceState {
 	case "terminated", "stopped":
 		return true

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,11 +66,46 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error 
 	case action.AwaitTakeover:
 		return e.resources.Takeovers.Await(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
 	case action.AwaitCapacity:
-		return e.recorder.await(ctx, func(s *rollout.State) condition.Condition { return s.Removals.AwaitCapacity(a.Group) })
+		var wait condition.Condition
+		err := e.recorder.Update(ctx, func(s *rollout.State) { wait = s.Removals.AwaitCapacity(a.Group) })
+		return cmp.Or(err, condition.WaitIdle(wait))
 	case action.AwaitVolumeGrowth:
 		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())
 	}
-	return e.writeWithinLimit(ctx, a, out)
+	return e.doWrite(ctx, a, out)
+}
+
+// doWrite carries out an action that changes AWS, unless that would repeat a write which has not taken effect.
+func (e *executor) doWrite(ctx context.Context, a action.Action, out *Outcome) error {
+	var wait condition.Condition
+	e.status.use(func(r *statusRecorder) { wait = r.backstops.AdmitWrite(e.in.Cluster, a) })
+	if wait.IsSet() {
+		return condition.WaitIdle(condition.First(e.in.Limits.Stopped[out.Ref], wait))
+	}
+
+	if unmark, removesMarks := a.(action.Unmark); removesMarks {
+		if err := e.status.forgetMarks(ctx, unmark); err != nil {
+			return err
+		}
+	}
+
+	// The gate is told before the change is made, because other steps run concurrently.
+	out.Acted = true
+	e.gate.MarkChanged()
+	if err := e.write(ctx, a); err != nil {
+		return err
+	}
+
+	e.status.use(func(r *statusRecorder) { r.backstops.CountWrite(e.in.Cluster, a, e.resources.IDs(), e.cfg.Now()) })
+	switch a := a.(type) {
+	case action.Update:
+		e.updated.Store(a.Change.Ref, true)
+	case action.WriteTemplate:
+		e.updated.Store(a.Template.Ref, true)
+	case action.Mark:
+		e.status.rememberMark(topology.AutoScalingGroup{Name: a.Group}.Ref(), a.Key, a.Value.String())
+	}
+	return nil
 }
 
 // changeResource makes the AWS calls of an action. It passes actions on groups and their templates on to [executor.changeGroup].

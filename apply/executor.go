@@ -29,7 +29,7 @@ type executor struct {
 	resources *resource.Client
 	remover   *node.Remover
 	recorder  *recorder
-	backstops backstopLedger
+	status    *statusRecorder
 
 	gate       *quorum.Gate
 	workerGate *availability.Gate
@@ -62,11 +62,11 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	}
 
 	e := &executor{
-		cfg:       cfg,
-		in:        in,
-		reader:    reader,
-		recorder:  &recorder{state: in.Rollout, save: in.SaveRollout},
-		backstops: newBackstopLedger(in),
+		cfg:      cfg,
+		in:       in,
+		reader:   reader,
+		recorder: &recorder{state: in.Rollout, save: in.SaveRollout},
+		status:   &statusRecorder{statuses: in.Statuses, backstops: in.Backstops, save: in.SaveBackstops},
 	}
 
 	e.resources = resource.New(resource.Config{
@@ -91,7 +91,7 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 		Gate:       e.workerGate,
 		Now:        cfg.Now,
 		Log:        in.Log,
-		OnSurge:    e.rememberSurge,
+		OnMark:     e.status.rememberMark,
 	}, in.Cluster)
 
 	e.gate = &quorum.Gate{

@@ -108,14 +108,6 @@ func (e *executor) removeMembers(ctx context.Context, replacement diff.MemberRep
 	return e.execute(ctx, memberReplacement, etcd.RetireVolumes(e.in.Cluster, replacement, stopped, e.cfg.Commit), out)
 }
 
-// withStalePermits returns a context that authorizes AWS calls to terminate an instance whose etcd members were replaced, but
-// only while etcd has a majority without it.
-func (e *executor) withStalePermits(ctx context.Context, instance string) context.Context {
-	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
-		return e.gate.PermitStaleTermination(ctx, instance)
-	})
-}
-
 // cleanUpReplacedMembers disarms the alarms that replaced members have left behind, and terminates their instances. A failure
 // is reported as a wait, because it is expected while a zone is down.
 func (e *executor) cleanUpReplacedMembers(ctx context.Context) (repairs []Repair) {
@@ -144,7 +136,9 @@ func (e *executor) cleanUpReplacedMembers(ctx context.Context) (repairs []Repair
 	}
 
 	for _, stale := range etcd.ListStaleInstances(e.in.Cluster) {
-		ctx := e.withStalePermits(ctx, stale.Terminate.Instance)
+		ctx := disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+			return e.gate.PermitStaleTermination(ctx, stale.Terminate.Instance)
+		})
 		out := &Outcome{Ref: topology.Ref{Kind: kindInstance, Name: stale.Terminate.Instance}}
 		err := e.execute(ctx, memberReplacement, action.Do(stale.Terminate), out)
 		if err != nil {

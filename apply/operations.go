@@ -39,7 +39,7 @@ func (e *executor) saveRecords(ctx context.Context) {
 	// After a crash, a record without the halt would let a lost attempt continue, and no record would make a new attempt look lost.
 	isUntracked := !e.in.Rollout.IsTracking() && e.in.Mode == input.ModeApply && !e.in.Plan.Empty()
 	if isUntracked || e.in.Halt().IsSet() {
-		_ = e.backstops.update(ctx, func(*ledgerRecord) {})
+		_ = e.status.update(ctx, func(*statusRecorder) {})
 	}
 	_ = e.recorder.Update(ctx, func(*rollout.State) {})
 }

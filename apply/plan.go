@@ -50,7 +50,7 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 	if err == nil {
 		return nil
 	}
-	if p.wasUpdated(step.Change.Ref) {
+	if _, wasUpdated := p.updated.Load(step.Change.Ref); wasUpdated {
 		return err // its new sizes are written already
 	}
 
@@ -70,7 +70,7 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 
 // reportTemplate returns the result for a launch template that the step of its group writes.
 func (p *planRun) reportTemplate(step order.Step, out *Outcome) error {
-	if p.wasUpdated(step.Change.Ref) {
+	if _, wasUpdated := p.updated.Load(step.Change.Ref); wasUpdated {
 		out.Acted = true
 		return nil
 	}

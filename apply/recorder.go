@@ -44,15 +44,6 @@ func (r *recorder) Update(ctx context.Context, change func(*rollout.State)) erro
 	return condition.WaitIdle(r.state.StoreFailure)
 }
 
-// await is like Update for a function that returns a condition to wait for.
-func (r *recorder) await(ctx context.Context, f func(*rollout.State) condition.Condition) error {
-	var wait condition.Condition
-	if err := r.Update(ctx, func(s *rollout.State) { wait = f(s) }); err != nil {
-		return err
-	}
-	return condition.WaitIdle(wait)
-}
-
 // MayReplace implements [node.Rollout].
 func (r *recorder) MayReplace(group topology.Ref, instance string) condition.Condition {
 	const drains = true

@@ -36,7 +36,7 @@ func (done Repair) withError(err error) Repair {
 	switch {
 	case waits && !done.Reason.IsSet():
 		done.Reason = wait.Reason
-	case waits && needsOperator(wait.Reason):
+	case waits && wait.Reason.Is(condition.DrainOverdue, condition.RemovalHalted, condition.DrainNeedsKubernetes): // an operator must act
 		done.Reason = wait.Reason.WithSubject(done.Group).Prefix(done.Reason.String() + "; ")
 	case waits:
 		done.Reason = done.Reason.Suffix("; " + wait.Reason.String())
@@ -46,11 +46,6 @@ func (done Repair) withError(err error) Repair {
 		done.Reason = done.Reason.Suffix("; " + awscall.Explain(err))
 	}
 	return done
-}
-
-// needsOperator reports whether the condition says that a node removal cannot continue without an operator.
-func needsOperator(c condition.Condition) bool {
-	return c.Is(condition.DrainOverdue, condition.RemovalHalted, condition.DrainNeedsKubernetes)
 }
 
 // newWait returns a repair that only reports a condition.

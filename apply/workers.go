@@ -76,7 +76,7 @@ func (e *executor) startWorkers(ctx context.Context, remove action.RemoveWorkers
 	// A drain that began for an earlier commit costs this one its first node all the same.
 	canary := batch.FindCanary(remove, batch.Continue)
 	if canary != "" && e.in.Mode.AppliesPlan() && !batch.Group.CanarySpent {
-		if err := e.backstops.update(ctx, func(record *ledgerRecord) { record.SpendCanary(e.in.Cluster, ref, canary) }); err != nil {
+		if err := e.status.update(ctx, func(r *statusRecorder) { r.backstops.SpendCanary(e.in.Cluster, ref, canary) }); err != nil {
 			return nil, err
 		}
 	}
@@ -174,9 +174,9 @@ func (e *executor) prepareDrains(ctx context.Context, remove action.RemoveWorker
 	}
 
 	// This also saves what the load balancers are owed, before they lose a target.
-	err := e.backstops.update(ctx, func(record *ledgerRecord) {
+	err := e.status.update(ctx, func(r *statusRecorder) {
 		if canary := batch.FindCanary(remove, ids); canary != "" {
-			record.SpendCanary(e.in.Cluster, ref, canary)
+			r.backstops.SpendCanary(e.in.Cluster, ref, canary)
 		}
 	})
 	if err != nil {

@@ -189,7 +189,8 @@ func (a *assessment) buildReport() Report {
 
 	report.Starting = !report.IsSteady() && a.isStarting()
 	if report.State != Healthy {
-		report.Expected = report.Starting || a.isReplacingOnlyNode() || a.neverHadAccess(report)
+		neverHadAccess := report.OnlyLacksAccess() && !report.hadAccess // credentials that were revoked do raise an alert
+		report.Expected = report.Starting || a.isReplacingOnlyNode() || neverHadAccess
 	}
 	return report
 }
@@ -230,10 +231,6 @@ func (a *assessment) isStarting() bool {
 	}
 	return true
 }
-
-// neverHadAccess reports whether the only problem is that Quorate was never given credentials. It returns false if credentials
-// used to work and were revoked.
-func (a *assessment) neverHadAccess(r Report) bool { return r.OnlyLacksAccess() && !r.hadAccess }
 
 // hasNewNodes reports whether a node without a known instance is not ready or has a failing system pod. The other checks skip
 // such nodes, whose instances were launched after AWS was observed.

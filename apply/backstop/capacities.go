@@ -38,10 +38,12 @@ func (r *Record) observeCapacities(in input.Cluster) {
 		// A higher desired capacity counts once the instances exist. Until then, the autoscaler may give up its own scale-up.
 		capacity = max(capacity, min(desired, members))
 
-		// The cluster autoscaler answers any failed launch by lowering the desired capacity. That is no sign of less demand.
+		// The cluster autoscaler answers any failed launch by lowering the desired capacity, and so it does when it removes a canary
+		// that never joined. Neither is a sign of less demand.
 		details := in.Groups[ref]
+		hasLateCanary := in.Statuses[ref].Trial.IsCanaryLate(in.At) && !in.HaltOf(ref).IsSet()
 		isUnobserved := in.Groups == nil || details.Err != nil
-		mayBeCanceled := isKnown && (isUnobserved || hasLateCanary(in, ref)) // an estimate would count the surge too
+		mayBeCanceled := isKnown && (isUnobserved || hasLateCanary) // an estimate would count the surge too
 		if details.LastLaunch().Failure == "" && !mayBeCanceled {
 			capacity = min(capacity, desired)
 		}
@@ -53,12 +55,6 @@ func (r *Record) observeCapacities(in input.Cluster) {
 			setEntry(&r.Capacities, ref, capacity)
 		}
 	}
-}
-
-// hasLateCanary reports whether an autoscaler may have lowered a group's desired capacity by removing a canary that never joined. The
-// next canary would then cost a working node, whose pods have no room.
-func hasLateCanary(in input.Cluster, group topology.Ref) bool {
-	return in.Statuses[group].Trial.IsCanaryLate(in.At) && !in.HaltOf(group).IsSet()
 }
 
 // estimateCapacity returns the capacity of a group that has no record, from the numbers of its running instances.

@@ -56,10 +56,6 @@ func (p Progress) hasTried(operation string) bool {
 	return slices.ContainsFunc(p.Tried, func(t Task) bool { return t.Operation == operation })
 }
 
-func (p Progress) hasTriedToDefragment(member string) bool {
-	return slices.ContainsFunc(p.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == member })
-}
-
 // Next returns the next task that frees space in an etcd cluster.
 func Next(in Input, etcd string, done Progress) Task {
 	if done.HadAlarm {
@@ -91,7 +87,8 @@ func defragmentNext(
 	gate func(etcd, member string) condition.Condition,
 ) Task {
 	member := nextToDefragment(report, func(name string) bool {
-		return isDue(report.Sizes[name]) && !done.hasTriedToDefragment(name)
+		wasTried := slices.ContainsFunc(done.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == name })
+		return isDue(report.Sizes[name]) && !wasTried
 	})
 	if member == "" {
 		return Task{}

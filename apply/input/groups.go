@@ -89,11 +89,6 @@ func (g Group) IsTemplateUnproven() bool {
 	return g.Marks.RolledFrom.IsSet() && g.Marks.RolledFrom.Version != g.Version
 }
 
-// LaunchesFailedTemplate reports whether the group has halted, and has not been rolled back.
-func (g Group) LaunchesFailedTemplate() bool {
-	return g.Marks.IsHalted && g.Version == g.Marks.Halt.Version
-}
-
 // FailedValidation reports whether the group halted because of unhealthy nodes, pods or checks, so that its new instances must
 // be replaced.
 func (g Group) FailedValidation() bool { return g.Marks.IsHalted && g.Health.RollsBack }

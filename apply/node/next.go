@@ -227,12 +227,8 @@ func (r Replacement) mustReturnToService() bool {
 	}
 
 	downtimeAllowed := r.Downtime && r.GateOpen
-	return !r.Unhealthy && r.hasBalancerWithoutOtherTargets() && !downtimeAllowed
-}
-
-// hasBalancerWithoutOtherTargets reports whether some load balancer has no other healthy instance.
-func (r Replacement) hasBalancerWithoutOtherTargets() bool {
-	return slices.ContainsFunc(r.Balancers, func(b health.Balancer) bool { return b.HealthyInOtherZones == 0 })
+	noOtherServes := slices.ContainsFunc(r.Balancers, func(b health.Balancer) bool { return b.HealthyInOtherZones == 0 })
+	return !r.Unhealthy && noOtherServes && !downtimeAllowed
 }
 
 // NeedsDeregistration reports whether the load balancer may send clients to the instance, which then has to be deregistered. In a

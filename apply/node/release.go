@@ -58,7 +58,8 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 			continue
 		}
 
-		removedSoon := !stalled && r.isDueForRemoval(instance)
+		isDue := r.in.Mode.AppliesPlan() && r.in.Fates[instance.ID] != groupstatus.Keep && !r.in.IsSetAside(instance.Owner())
+		removedSoon := isDue && !stalled
 		if r.shouldUndoDrain(instance, node, removedSoon) {
 			errs = append(errs, r.undoDrain(ctx, instance, node))
 		}
@@ -69,11 +70,6 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 
 	errs = append(errs, r.untaint(ctx, tainted))
 	return errors.Join(errs...)
-}
-
-// isDueForRemoval reports whether the plan that is being applied removes the instance, and no limit has stopped its group.
-func (r *Remover) isDueForRemoval(instance topology.Instance) bool {
-	return r.in.Mode.AppliesPlan() && r.in.Fates[instance.ID] != groupstatus.Keep && !r.in.IsSetAside(instance.Owner())
 }
 
 // shouldUndoDrain reports whether a node whose drain has begun, or was postponed, returns to service.

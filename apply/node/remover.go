@@ -27,7 +27,6 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/topology"
@@ -62,8 +61,9 @@ type Config struct {
 	Gate       *availability.Gate
 	Log        *slog.Logger
 	Now        func() time.Time
-	// OnSurge is called when a group's surge tag has been written.
-	OnSurge func(topology.Ref, groupstatus.Surge)
+	// OnMark is called when a group's surge tag has been written. If kops deleted that before the next observation, the surge would
+	// pass for the group's size, and stay.
+	OnMark func(group topology.Ref, key, value string)
 }
 
 // A Remover removes the nodes of one cluster during one reconcile. Each method does as much as is possible now, and returns a

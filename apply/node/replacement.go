@@ -252,7 +252,9 @@ func (r *replacer) waitError(reason condition.Condition) error {
 	if r.facts.LeaderStuck() {
 		return condition.Fail(reason)
 	}
-	if r.broken == nil && r.isRefusedByGate(reason) {
+	verdict := r.result.Verdict
+	isRefusedByGate := verdict.Answer == quorum.Refuse && !r.facts.GateOpen && reason.IsSame(verdict.Reason)
+	if r.broken == nil && isRefusedByGate {
 		return condition.Fail(reason.Prefix("refused: "))
 	}
 
@@ -266,12 +268,6 @@ func (r *replacer) waitError(reason condition.Condition) error {
 		reason.Who = condition.Actor(blocked[0].Owner)
 	}
 	return condition.Wait(reason.Prefix(r.progressPrefix()))
-}
-
-// isRefusedByGate reports whether reason is a refusal of the quorum gate, which time alone does not resolve.
-func (r *replacer) isRefusedByGate(reason condition.Condition) bool {
-	verdict := r.result.Verdict
-	return verdict.Answer == quorum.Refuse && !r.facts.GateOpen && reason.IsSame(verdict.Reason)
 }
 
 // progressPrefix returns a prefix such as "control plane 1/3: ", which counts the nodes that are up to date and ready. It is

@@ -146,7 +146,7 @@ func (r *Remover) recordSurge(ctx context.Context, live asgtypes.AutoScalingGrou
 	if err := r.groups.SetMark(ctx, group.Name, topology.TagSurge, surge.String()); err != nil {
 		return fmt.Errorf("record the surge: %w", err)
 	}
-	r.cfg.OnSurge(group.Ref(), surge)
+	r.cfg.OnMark(group.Ref(), topology.TagSurge, surge.String())
 	return nil
 }
 

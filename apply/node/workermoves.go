@@ -44,10 +44,11 @@ func (r *Remover) NewWorker(instance topology.Instance) *Worker {
 // MoveWorkers makes the same move for several workers of a group at once, and records its effect in their facts. A move that the
 // gate or AWS puts off sets [Worker.Refused], and holds up no other worker. [Terminate] needs [Remover.TerminateWorkers].
 func (r *Remover) MoveWorkers(ctx context.Context, verb Verb, workers []*Worker) error {
-	return r.forEachWorker(ctx, verb, workers, func(ctx context.Context, w *Worker) error {
+	return r.forEachWorker(ctx, verb, workers, func(ctx context.Context, w *Worker) (err error) {
 		switch verb {
 		case Cordon:
-			return r.cordonWorker(ctx, w)
+			w.Node, err = r.cfg.Kubernetes.Cordon(ctx, w.Node)
+			return err
 		case Deregister:
 			return r.deregisterWorker(ctx, w)
 		case Drain:
@@ -75,11 +76,6 @@ func (r *Remover) forEachWorker(ctx context.Context, verb Verb, workers []*Worke
 		}
 		return nil
 	})
-}
-
-func (r *Remover) cordonWorker(ctx context.Context, w *Worker) (err error) {
-	w.Node, err = r.cfg.Kubernetes.Cordon(ctx, w.Node)
-	return err
 }
 
 // deregisterWorker deregisters a worker from the load balancers of its group. If Quorate may not change one, it is skipped: Auto

@@ -108,11 +108,6 @@ func (q *request) countVoter(voter topology.EtcdMember, leaves bool) {
 	}
 }
 
-// isUnknown reports whether the member's health is unknown. An undefined Health value counts as unknown.
-func isUnknown(m topology.EtcdMember) bool {
-	return m.Health != topology.MemberHealthy && m.Health != topology.MemberUnhealthy
-}
-
 func isLearner(m topology.EtcdMember) bool { return m.Learner }
 
 // hasUnknown reports whether the health of a member that stays is unknown. No vote of a member that leaves is counted on, so its
@@ -120,7 +115,8 @@ func isLearner(m topology.EtcdMember) bool { return m.Learner }
 func (q request) hasUnknown() bool { return slices.ContainsFunc(q.Members, q.staysUnknown) }
 
 func (q request) staysUnknown(m topology.EtcdMember) bool {
-	return isUnknown(m) && !slices.Contains(q.out, m)
+	isKnown := m.Health == topology.MemberHealthy || m.Health == topology.MemberUnhealthy // an undefined value is unknown too
+	return !isKnown && !slices.Contains(q.out, m)
 }
 
 // hasLearner reports whether a member is a learner. It can be promoted at any moment, which changes the majority.

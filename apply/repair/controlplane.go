@@ -201,13 +201,13 @@ func (n node) waitForGracePeriod() action.Advice {
 			Verb:         action.VerbRecordUnhealthy,
 			Instance:     instance.ID,
 			Inconclusive: inconclusive,
-			Reason:       n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyWithin)),
+			Reason:       n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyLimit())),
 		}
-	case !groupstatus.IsLate(mark.At, n.ReadyWithin, n.Now):
+	case !groupstatus.IsLate(mark.At, n.ReadyLimit(), n.Now):
 		return action.Advice{
 			Verb:     action.VerbWait,
 			Instance: instance.ID,
-			Reason:   n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.ReadyWithin)),
+			Reason:   n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.ReadyLimit())),
 		}
 	}
 	return action.Advice{}
@@ -286,7 +286,7 @@ func (n node) terminateUnhealthy() action.Advice {
 		return action.Advice{}
 	}
 
-	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.ReadyWithin))
+	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.ReadyLimit()))
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", n.Ref)
 	return action.Advice{
 		Verb:     action.VerbTerminate,

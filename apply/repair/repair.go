@@ -22,14 +22,12 @@ import (
 
 // NextForControlPlane returns the next repair action for a control-plane group. A termination still needs [ApplyGate].
 func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
-	group.ReadyWithin = group.ReadyLimit()
-	return applyRules(nodeRepairRules, node{ControlPlaneGroup: group}, group.Group)
+	return applyRules(nodeRepairRules, node{ControlPlaneGroup: group}).For(group.Ref)
 }
 
 // NextForWorkers returns the next repair action for a group without etcd members. No worker is terminated during a pause.
 func NextForWorkers(group input.WorkerGroup, paused bool) action.Advice {
-	group.ReadyWithin = group.ReadyLimit()
-	advice := applyRules(workerRepairRules, workers{WorkerGroup: group}, group.Group)
+	advice := applyRules(workerRepairRules, workers{WorkerGroup: group}).For(group.Ref)
 	if advice.Verb == action.VerbTerminate && paused {
 		advice.Verb = action.VerbWait
 		advice.Reason = advice.Reason.Suffix("; it is not replaced while the cluster is paused").WithActor(condition.Author)
@@ -70,19 +68,15 @@ func RecordTermination(group input.Group, instance string) action.Decision {
 // A repairRule returns advice for a group, or the zero Advice if it does not apply.
 type repairRule[G any] func(G) action.Advice
 
-// applyRules returns the advice of the first rule that applies to the facts about a group. One that is being deleted gets none.
-func applyRules[G any](rules []repairRule[G], facts G, group input.Group) action.Advice {
-	if group.Deleting {
-		return action.Advice{}
-	}
-
+// applyRules returns the advice of the first rule that applies to the facts about a group.
+func applyRules[G any](rules []repairRule[G], facts G) action.Advice {
 	for _, rule := range rules {
 		advice := rule(facts)
 		if advice.Verb == noAction {
 			return action.Advice{}
 		}
 		if advice.Verb != "" {
-			return advice.For(group.Ref)
+			return advice
 		}
 	}
 	return action.Advice{}

@@ -87,7 +87,7 @@ func (w workers) terminateUnjoined() action.Advice {
 		}
 
 		switch {
-		case !groupstatus.IsLate(worker.Launched, w.ReadyWithin, w.Now):
+		case !groupstatus.IsLate(worker.Launched, w.ReadyLimit(), w.Now):
 			return action.Advice{Verb: noAction} // still booting: wait to see whether it joins
 		case w.mayTerminate(worker) && health.IsConfirmedBroken(worker.HealthChecks), w.exceedsTerminationLimit(worker):
 			late = append(late, worker)
@@ -124,7 +124,7 @@ func (w workers) terminateWithinLimit(worker health.Worker) action.Advice {
 	}
 
 	failure := fmt.Sprintf("instance %s of %s did not join within %s (it %s)",
-		worker.ID, w.Ref, printable.Duration(w.ReadyWithin), worker.NotReadyReason)
+		worker.ID, w.Ref, printable.Duration(w.ReadyLimit()), worker.NotReadyReason)
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
 	return action.Advice{Verb: action.VerbTerminate, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
 }

@@ -45,19 +45,14 @@ func (r Record) HaltMark(in input.Cluster, group input.Group, instance string) g
 		halt.Refused = group.Version
 	}
 
-	neverLaunched := instance == "" && failedBeforeFirstLaunch(group)
+	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
+	refusedBeforeLaunch := group.Refusal != "" && group.Trial.Start.IsZero()
+	neverLaunched := instance == "" && (launchesFail || refusedBeforeLaunch)
 	halt.Irreversible = group.Marks.RolledFrom.Irreversible && !neverLaunched
 	if !halt.Irreversible {
 		halt.LastGoodVersion = group.Marks.RolledFrom.Version
 	}
 	return halt
-}
-
-// failedBeforeFirstLaunch reports whether AWS has rejected the group's new template without launching an instance from it.
-func failedBeforeFirstLaunch(group input.Group) bool {
-	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
-	refusedBeforeLaunch := group.Refusal != "" && group.Trial.Start.IsZero()
-	return launchesFail || refusedBeforeLaunch
 }
 
 // appliesManifests reports whether this reconcile works towards the template that the manifests have for a group.

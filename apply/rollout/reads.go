@@ -43,8 +43,13 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 		}
 	}
 
-	if slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool { return r.needsNoSlot(in, instance) }) {
-		return false
+	// These can be drained even if their groups can spare no node.
+	for _, instance := range in.Instances {
+		isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
+		hasNeverWorked := in.Fates[instance.ID].IsOld() && !r.IsValidated(instance.ID)
+		if isDraining || hasNeverWorked || in.Fates[instance.ID] == groupstatus.Remove {
+			return false
+		}
 	}
 
 	isRolling := false
@@ -60,13 +65,6 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 		isRolling = true
 	}
 	return isRolling
-}
-
-// needsNoSlot reports whether an instance can be drained even if its group can spare no node.
-func (r Record) needsNoSlot(in input.Cluster, instance topology.Instance) bool {
-	isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
-	hasNeverWorked := in.Fates[instance.ID].IsOld() && !r.IsValidated(instance.ID)
-	return isDraining || hasNeverWorked || in.Fates[instance.ID] == groupstatus.Remove
 }
 
 // isBooting reports whether a group can spare no node until a new instance, which still has time, is validated.

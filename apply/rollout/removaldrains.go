@@ -113,14 +113,10 @@ func (r *Removals) explainStuckPod(pod kube.Pod, id string, drain *Drain) string
 		return "evicted pod " + pod.Name + " has not left the terminated node " + drain.Node
 	}
 
-	getsNoNewNode := r.in.Fates[id] == groupstatus.Remove && !r.canGrowForPods()
+	karpenterMayLaunch := slices.ContainsFunc(r.plan.groups, func(g trackedGroup) bool { return g.GrowsForPods })
+	getsNoNewNode := r.in.Fates[id] == groupstatus.Remove && !karpenterMayLaunch
 	if getsNoNewNode && !pod.Placement.FitsAny(r.remainingNodes()) {
 		return "evicted pod " + pod.Name + " fits on none of the remaining nodes"
 	}
 	return ""
-}
-
-// canGrowForPods reports whether Karpenter may launch a node for a pod that fits on none.
-func (r *Removals) canGrowForPods() bool {
-	return slices.ContainsFunc(r.plan.groups, func(g trackedGroup) bool { return g.GrowsForPods })
 }

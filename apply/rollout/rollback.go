@@ -156,7 +156,7 @@ func restoreTemplate(group input.Group, where string) action.Advice {
 		return action.Advice{Verb: action.VerbAbandonRollback, Reason: reason}
 	case group.Version == good:
 		return action.Advice{}
-	case !group.LaunchesFailedTemplate():
+	case group.Version != group.Marks.Halt.Version:
 		// That may be an operator's fix, made with kops.
 		return waitWhileHalted(group, where, "it is not rolled back, because it has since been changed to version "+group.Version)
 	case group.Marks.Halt.Count >= maxRollbacks:

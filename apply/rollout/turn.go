@@ -102,7 +102,8 @@ func takeTurnInOrder(in input.Cluster, step order.Step) Turn {
 	// A step that replaces nodes yields to the fixes of other groups. A control-plane node that is already out of service does not:
 	// finishing its replacement is quicker than returning it to service.
 	change := step.Change
-	if len(change.Old) == 0 || change.Stops() || isControlPlaneNodeOut(in, change) {
+	isControlPlaneNodeOut := diff.HostsEtcdMember(change.Want) && in.Health != nil && !in.Health.Node(change.Ref).Ready()
+	if len(change.Old) == 0 || change.Stops() || isControlPlaneNodeOut {
 		return Turn{Scope: ScopeAll}
 	}
 
@@ -166,11 +167,6 @@ func isBeingFixed(in input.Cluster, step order.Step) bool {
 		return false
 	}
 	return len(in.Validations[step.Change.Ref].Damaged) > 0 && !in.Admit(admission.Fix, step.Change.Ref).IsSet()
-}
-
-// isControlPlaneNodeOut reports whether the change is to a control-plane group whose node is not ready.
-func isControlPlaneNodeOut(in input.Cluster, change diff.Change) bool {
-	return diff.HostsEtcdMember(change.Want) && in.Health != nil && !in.Health.Node(change.Ref).Ready()
 }
 
 // isFirstFailedControlPlaneNode reports whether the change replaces a node with a fault, and no other zone comes before it.

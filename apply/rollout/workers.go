@@ -160,7 +160,6 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 	return group
 }
 
-// findInstance returns the instance with an ID that is known to be in the group.
 // summarizeTargets returns, by instance ID, in how many load balancers it is healthy, and whether an attached one drains its connections.
 func summarizeTargets(balancers []actual.Balancer) (healthy map[string]int, isDeregistering map[string]bool) {
 	healthy, isDeregistering = map[string]int{}, map[string]bool{}
@@ -177,6 +176,7 @@ func summarizeTargets(balancers []actual.Balancer) (healthy map[string]int, isDe
 	return healthy, isDeregistering
 }
 
+// findInstance returns the instance with an ID that is known to be in the group.
 func findInstance(group pace.Group, id string) pace.Instance {
 	return group.Instances[slices.IndexFunc(group.Instances, func(instance pace.Instance) bool { return instance.ID == id })]
 }

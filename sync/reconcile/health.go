@@ -57,7 +57,9 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 		summary := in.Rollout.Summarize()
 		next.settings.FailingCheck = summary.FailingCheck
 		next.launching = listLaunchingGroups(result)
-		intent.Changing = summary.RolloutActive || appliesChange(result)
+		isNewCommit := result.Planned.Drift != nil && !result.Planned.Drift.PreviouslyApplied
+		appliesChange := result.Mode.AppliesPlan() && (isNewCommit || !result.Planned.Plan.Empty())
+		intent.Changing = summary.RolloutActive || appliesChange
 		intent.Groups = slices.Concat(next.launching, f.launching)
 		intent.Irreversible = result.Planned.IsIrreversible()
 		intent.Deadline = in.Backstops.Progress.Deadline(in.Cluster)
@@ -98,12 +100,6 @@ func (f healthFacts) withReport(seen actual.Observation, canProbeEtcd bool) heal
 		f.namespaces = seen.Kubernetes.CriticalNamespaces()
 	}
 	return f
-}
-
-// appliesChange reports whether the reconcile applies a new commit, or any plan that is not empty.
-func appliesChange(result Result) bool {
-	isNewCommit := result.Planned.Drift != nil && !result.Planned.Drift.PreviouslyApplied
-	return result.Mode.AppliesPlan() && (isNewCommit || !result.Planned.Plan.Empty())
 }
 
 // listLaunchingGroups returns the groups that lack an instance because of the plan. It leaves out the rollouts that tag their

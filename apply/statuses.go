@@ -1,0 +1,78 @@
+package apply
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/backstop"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/netutil"
+	"github.com/quorate/quorate/internal/topology"
+)
+
+// A statusRecorder lets steps that run in parallel use the statuses of the groups, and the record of the backstops. One write saves both.
+type statusRecorder struct {
+	mu        netutil.Mutex
+	statuses  groupstatus.ByGroup
+	backstops backstop.Record
+	save      func(context.Context, backstop.Record, groupstatus.ByGroup) error
+}
+
+// use calls a function that may read and change both. It saves nothing.
+func (r *statusRecorder) use(f func(*statusRecorder)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f(r)
+}
+
+// update is like use, and then saves. It returns a [*condition.WaitError] if that fails.
+func (r *statusRecorder) update(ctx context.Context, change func(*statusRecorder)) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	change(r)
+	if r.save == nil {
+		return nil
+	}
+
+	if err := r.save(ctx, r.backstops, r.statuses); err != nil {
+		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awscall.Explain(err)))
+	}
+	return nil
+}
+
+// rememberMark copies a mark that has been written to the group's status, from which it is restored if kops deletes the tag.
+func (r *statusRecorder) rememberMark(group topology.Ref, key, value string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.statuses = r.statuses.WithTag(group, key, value)
+}
+
+// forgetMarks takes marks out of a group's status, which would otherwise publish them again. So no attempt ends while its
+// record cannot be read.
+func (r *statusRecorder) forgetMarks(ctx context.Context, unmark action.Unmark) error {
+	group := topology.AutoScalingGroup{Name: unmark.Group}.Ref()
+	return r.update(ctx, func(r *statusRecorder) {
+		for _, key := range unmark.Keys {
+			r.statuses = r.statuses.WithTag(group, key, "")
+		}
+	})
+}
+
+// restoreMarks writes the marks again that kops has deleted. If it returns a repair, the plan was made without them, and must not
+// be applied.
+func (e *executor) restoreMarks(ctx context.Context) []Repair {
+	writes := rollout.PublishStatuses(e.in.Cluster)
+	if len(writes) == 0 {
+		return nil
+	}
+
+	err := e.doAll(ctx, writes, &Outcome{})
+	reason := condition.Of(condition.LeftToNext,
+		"why", "Quorate is restoring a group's rollout tags, which kops update cluster may have deleted",
+	)
+	return []Repair{newWait(reason).withError(err)}
+}
