@@ -21,7 +21,7 @@ func adviseWorkers(g input.WorkerGroup, paused bool) action.Advice {
 	return chooseAdvice(g.Group, rollout.NextForWorkers(g), repair.NextForWorkers(g, paused))
 }
 
-// chooseAdvice chooses between what the rollout and the repair advise for a group.
+// chooseAdvice chooses between the remediations of the rollout and of the repair for a group.
 func chooseAdvice(g input.Group, ofRollout, ofRepair action.Advice) action.Advice {
 	switch {
 	case g.Err != nil:
@@ -51,7 +51,7 @@ func preferRollout(ofRollout, ofRepair action.Advice) action.Advice {
 	return ofRepair
 }
 
-// requireAcceptance holds back advice that removes a group's nodes, or clears the tags that a rollback needs, until Auto Scaling has
+// requireAcceptance holds back a remediation that removes a group's nodes, or clears the tags that a rollback needs, until Auto Scaling has
 // accepted the group's launch template. A refused template is reported even if there is no advice.
 func requireAcceptance(g input.Group, advice action.Advice) action.Advice {
 	needsTemplate := []action.Verb{action.VerbTerminate, action.VerbRollBackInstances, action.VerbClearMarks}

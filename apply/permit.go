@@ -28,7 +28,7 @@ func (e *executor) readPause(ctx context.Context) condition.Condition {
 	return condition.WaitReason(e.cfg.CheckPause.Allow(ctx, disruption.Start))
 }
 
-// withTurnPermits is like withStepPermits, but a remedy for a group that runs nothing has its own safety check.
+// withTurnPermits is like withStepPermits, but an urgent change of a group that runs nothing has its own safety check.
 func (e *executor) withTurnPermits(ctx context.Context, change diff.Change, scope rollout.Scope) context.Context {
 	switch {
 	case scope == rollout.ScopeDeadNode:

@@ -120,7 +120,7 @@ func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, grou
 	return done.withError(err)
 }
 
-// followAdvice carries out any advice, except the termination of a control-plane instance. Detaching a volume from a dead
+// followAdvice carries out any remediation, except the termination of a control-plane instance. Detaching a volume from a dead
 // instance and rolling a launch template back affect no running instance, so they need no quorum check.
 func (e *executor) followAdvice(ctx context.Context, group input.Group, advice action.Advice) Repair {
 	e.logDecision("repair", group.Ref, string(advice.Verb), advice.Reason)

@@ -13,7 +13,7 @@ import (
 // A Repair is a problem of a group, and what this run did about it.
 type Repair struct {
 	action.Advice
-	// Version is the launch template version that the group had, if the repair follows advice about that group.
+	// Version is the launch template version that the group had, if the repair is a remediation of that group.
 	Version string
 	// Acted reports that something was changed.
 	Acted bool

@@ -21,7 +21,7 @@ import (
 
 // removeWorkers takes workers of one group as far as they can get now, whatever the reason for their removal:
 //
-//	pace and health: which workers go ─► gate ─► record ─► Worker.Next: one move each ─► gate ─► permit ─► one call
+//	pace and health: which workers go ─► gate ─► record ─► Worker.Next: one action each ─► gate ─► permit ─► one call
 //
 // It returns a [*condition.WaitError] for the work that remains.
 func (e *executor) removeWorkers(ctx context.Context, remove action.RemoveWorkers, out *Outcome) error {
@@ -154,7 +154,7 @@ func (e *executor) admitWorkers(ctx context.Context, remove action.RemoveWorkers
 	return admitted, refusal, nil
 }
 
-// prepareDrains proves the way back, and saves all that a later reconcile must know of these drains.
+// prepareDrains checks that a replacement can launch, and saves all that a later reconcile must know of these drains.
 func (e *executor) prepareDrains(ctx context.Context, remove action.RemoveWorkers, batch rollout.WorkerBatch, ids []string) error {
 	if len(ids) == 0 {
 		return nil
@@ -227,10 +227,10 @@ func (e *executor) describeWorkers(remove action.RemoveWorkers, batch rollout.Wo
 	return workers
 }
 
-// workerVerbs is the order in which the moves of a group's workers are made. The first ones launch successors, which takes longest.
+// workerVerbs is the order in which the actions for a group's workers are executed. The first ones launch successors, which takes longest.
 var workerVerbs = []node.Verb{node.Terminate, node.MakeRoom, node.Release, node.Cordon, node.Deregister, node.Drain}
 
-// moveWorkers makes the moves of the workers until each of them waits. Those with the same move make it in parallel.
+// moveWorkers executes the actions of the workers until each of them waits. Those with the same verb do so in parallel.
 func (e *executor) moveWorkers(ctx context.Context, workers []*node.Worker) error {
 	for {
 		due := map[node.Verb][]*node.Worker{}
@@ -358,7 +358,7 @@ func (e *executor) settleGroups(ctx context.Context, stalled bool) error {
 			continue
 		}
 
-		// What this reconcile has borrowed is not in its observation yet.
+		// The surge and the protection that this reconcile has added are not in its observation yet.
 		_, hasBorrowed := e.protected.Load(ref)
 		isRolling := rollout.NeedsSurge(e.in.Cluster, ref) && !stalled && !e.in.IsSetAside(ref)
 		isRollingBack := rollout.NeedsSurge(e.in.Cluster, ref) && e.in.HaltOf(ref).IsSet()

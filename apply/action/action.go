@@ -190,7 +190,7 @@ const (
 	ForRepair    RemovalReason = "repair"
 )
 
-// What Quorate borrows from a worker group while it removes instances.
+// What Quorate changes in a worker group only for as long as it removes instances.
 type (
 	// RaiseSurge gives a group Count instances beyond its size.
 	RaiseSurge struct {

@@ -30,7 +30,8 @@ func Allow(now Observation, owed Owed, leaving []string) condition.Condition {
 		request.leaves[id] = true
 	}
 
-	// Nodes are counted apart from targets. Otherwise a load balancer that is down would free all nodes to go at once.
+	// Nodes are counted apart from targets. Say a group has 4 nodes and maxUnavailable 1, and the ingress pods behind its load
+	// balancer are down. No node is a healthy target, so by the targets alone, all 4 could go at once, with every other pod on them.
 	waits := []condition.Condition{request.checkNodes()}
 	for _, balancer := range now.Balancers {
 		waits = append(waits, request.checkTargets(balancer, owed))
@@ -110,7 +111,9 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 	owes := r.countOwed(balancer, owed)
 	needed := owes - r.Groups[r.group].MaxUnavailable
 
-	// Where targets follow pods, no new node becomes healthy until a drain has moved a pod to it.
+	// Where targets follow pods, no new node becomes healthy until a drain has moved a pod to it. With 2 ingress pods on 2 nodes and
+	// maxUnavailable 0, a drain would leave 1 of the 2 targets that are needed, however many nodes the surge adds, and the rollout
+	// would never begin. So one may go while the load balancer has all that it is owed, and no other is on its way out.
 	if balancer.FollowsPods() {
 		isComplete := left+lost >= owes
 		switch {

@@ -32,6 +32,9 @@ type Gate struct {
 
 // Admit returns as many of a group's workers as may leave service together, and why the first of the others stays. From then on, the
 // gate counts them as gone.
+//
+// Say two groups roll in parallel with maxUnavailable 1, and share a load balancer with 4 healthy targets. The first group's cordon
+// takes a moment to show. If the gate forgot whom it has admitted, each group would see 4 targets and take one, and 2 would be left.
 func (g *Gate) Admit(ctx context.Context, group topology.Ref, workers []string) (admitted []string, wait condition.Condition, _ error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -9,6 +9,10 @@ import (
 )
 
 // observeCapacities remembers the capacity of each worker group that is being rolled.
+//
+// Say a rollout has terminated 1 of 4 workers, with maxUnavailable 1, and the replacement fails to launch. The cluster autoscaler
+// lowers the desired capacity to 3. By that number the group is complete, and may lose another node, and so on. By the remembered 4,
+// it may not.
 func (r *Record) observeCapacities(in input.Cluster) {
 	previous := r.Capacities
 	r.Capacities = nil

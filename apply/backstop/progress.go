@@ -20,7 +20,9 @@ const maxExtensions = 3
 
 // Progress records how far the work on a cluster has come. It is zero while there is none, or while it is paused or frozen.
 //
-// Progress means reaching a state that the work has not had before. Activity is not enough, because a loop has plenty of that.
+// Progress means reaching a state that the work has not had before. Say each new node of a group works for five minutes and then
+// fails, so that its working nodes go 2, 3, 2, 3. If each rise restarted the clock, the deadline would never come, and no operator
+// would be notified. Only the first 3 counts.
 type Progress struct {
 	// Since is when the work began, or last made progress.
 	Since time.Time `json:"since"`

@@ -107,6 +107,10 @@ func (r Replacement) hasReasonOf(old diff.OldInstance) bool {
 }
 
 // forbids reports whether replacing an instance would exceed the limit.
+//
+// Say a tool on each node annotates it with kops.k8s.io/needs-update. Every replacement is then outdated as soon as it has joined, and
+// a group of 3 would be drained for ever, each step being a success. Within a round, only the 3 originals may go for that reason. If
+// the tool is slower than a round, the group stops once 6 have gone.
 func (r Replacement) forbids(in input.Cluster, old diff.OldInstance) bool {
 	switch {
 	case !r.hasReasonOf(old):

@@ -185,6 +185,9 @@ func (l *Ledger) RecordRemoval(id string, ready int) {
 
 // CountToRecover returns how many ready pods a workload must get back if it is evicted now: those that it has, and those that
 // earlier drains owe it. Pods that only found room on the extra nodes of the rollout do not count.
+//
+// Say a Deployment wants 10 pods, of which only 8 fitted before the rollout. The surge makes room for all 10, and takes it away again
+// at the end. If the drains owed it 10, the rollout would then halt for 2 pods that were pending before it began.
 func (l *Ledger) CountToRecover(id string, owed int) int {
 	ready := len(l.Workloads[id].Ready) + owed
 	if before := l.entries[id].Baseline; before != nil {

@@ -96,6 +96,10 @@ const wavesPerWorkload = 4
 
 // exceedsWave reports whether evicting a pod would leave its workload short of more than one wave of pods. A wave is what one node had
 // or a quarter of the replicas, whichever is more.
+//
+// Say a Deployment without a disruption budget has 12 replicas on 12 nodes, and the pace drains 6 nodes at once. If its pods crash on
+// the new nodes, half of it would be gone before the first failure shows. In waves of 3, the other 9 keep running until successors are
+// ready.
 func (l *Ledger) exceedsWave(pod kube.Pod, drain Request) bool {
 	id := pod.Workload
 	if l.isIgnored(id) {

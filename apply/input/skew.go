@@ -13,7 +13,7 @@ import (
 )
 
 // awaitSkew is the only check that keeps a worker group or a node pool from getting a version of Kubernetes, or a new CA, before
-// all API servers have it. It holds for remedies too.
+// all API servers have it. It holds for urgent changes too.
 func awaitSkew(in Cluster, change diff.Change) condition.Condition {
 	boot, found := findWorkerBootChange(change)
 	if !found {

@@ -121,7 +121,7 @@ func (in Cluster) ListMembers(group topology.Ref) (members []groupstatus.Member)
 	return members
 }
 
-// WithMachines returns the input with the verdict on each instance. isValidated is [Stored.IsValidated].
+// WithMachines returns the input with the status of each instance. isValidated is [Stored.IsValidated].
 func (in Cluster) WithMachines(isValidated func(id string) bool) Cluster {
 	hasFailingPod := map[string]bool{} // by node
 	for _, pod := range in.Kubernetes.Pods {
@@ -179,7 +179,7 @@ func (in Cluster) cannotJoin(group topology.AutoScalingGroup, trial groupstatus.
 	return in.Groups[group.Ref()].ZoneDown || in.hasVolumeOnPredecessor(group, trial)
 }
 
-// hasVolumeOnPredecessor reports whether an earlier instance still has one of the group's etcd volumes. The trial's own instances
+// hasVolumeOnPredecessor reports whether an earlier instance still has one of the group's etcd volumes. The canary's own instances
 // do not count. Otherwise each recycled one would start the time limit again.
 func (in Cluster) hasVolumeOnPredecessor(group topology.AutoScalingGroup, trial groupstatus.Trial) bool {
 	node := in.Health.Node(group.Ref())

@@ -50,7 +50,7 @@ type Replacement struct {
 	Balancers []health.Balancer
 	Node      Node
 
-	// The moves that this reconcile has made: UpdateGroup, TransferLeadership, RecheckGate and Terminate. They are not persisted.
+	// The actions that this reconcile has executed: UpdateGroup, TransferLeadership, RecheckGate and Terminate. They are not persisted.
 	GroupUpdated, TransferAttempted, GateRechecked, Terminated bool
 }
 
@@ -73,7 +73,7 @@ type Node struct {
 	RemainingPods condition.Condition
 }
 
-// A Verb names the action of a move.
+// A Verb names an action on one node.
 type Verb string
 
 // The verbs, in the order in which they are used.
@@ -100,14 +100,14 @@ const (
 	Release Verb = "release"
 )
 
-// A Move is the next action for a control-plane node. If Verb is empty, Wait is the reason to wait. If both are empty, nothing
+// A Move is the next action for a node. If Verb is empty, Wait is the reason to wait. If both are empty, nothing
 // is left to do.
 type Move struct {
 	Verb Verb
 	Wait condition.Condition
 }
 
-// Next returns the next move. The caller executes it, updates the facts, and calls Next again. The process may die
+// Next decides the next action. The caller executes it, updates the facts, and calls Next again. The process may die
 // after any move: the next one continues from what AWS and Kubernetes report.
 func (r Replacement) Next() Move {
 	switch {

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// A replacer replaces the node of one group. It gathers the facts from which [Replacement.Next] chooses the next move
-// (an action such as a snapshot, a drain or the termination), and executes that move.
+// A replacer replaces the node of one group. It gathers the facts from which [Replacement.Next] chooses the next action,
+// such as a snapshot, a drain or the termination, and executes that.
 type replacer struct {
 	ControlPlane
 	group topology.AutoScalingGroup

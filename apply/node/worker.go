@@ -62,7 +62,7 @@ type Worker struct {
 	// Progress is what this reconcile's step of the drain has left on the node. Drained is set once that step has been made.
 	Progress kubeclient.Progress
 	Drained  bool
-	// The other moves that this reconcile has made. Refused is why the gate, or AWS, has put one off.
+	// The other actions that this reconcile has executed. Refused is why the gate, or AWS, has put one off.
 	Released, Terminated bool
 	Refused              condition.Condition
 }
@@ -82,7 +82,7 @@ const (
 	MakeRoom Verb = "make room"
 )
 
-// Next returns the next move. The caller executes it, which updates the facts, and calls Next again. The process may die after any
+// Next decides the next action. The caller executes it, which updates the facts, and calls Next again. The process may die after any
 // move: the next one continues from what AWS and Kubernetes report.
 func (w Worker) Next() Move {
 	switch {
@@ -174,7 +174,7 @@ func (w Worker) nextToTerminate() Move {
 		}
 	}
 
-	// A surplus node is the way back for its pods, until they run elsewhere. A rollout cannot wait like that, because a pod may need
+	// A surplus node stays until its pods run elsewhere, so that they can return to it. A rollout cannot wait like that, because a pod may need
 	// the node's successor.
 	if w.Surplus && w.EvictedPods.IsSet() {
 		return Move{Wait: w.EvictedPods}

@@ -41,7 +41,7 @@ func (r *Remover) NewWorker(instance topology.Instance) *Worker {
 	return w
 }
 
-// MoveWorkers makes the same move for several workers of a group at once, and records its effect in their facts. A move that the
+// MoveWorkers executes the same action for several workers of a group at once, and records its effect in their facts. A move that the
 // gate or AWS puts off sets [Worker.Refused], and holds up no other worker. [Terminate] needs [Remover.TerminateWorkers].
 func (r *Remover) MoveWorkers(ctx context.Context, verb Verb, workers []*Worker) error {
 	return r.forEachWorker(ctx, verb, workers, func(ctx context.Context, w *Worker) (err error) {
@@ -63,10 +63,10 @@ func (r *Remover) MoveWorkers(ctx context.Context, verb Verb, workers []*Worker)
 	})
 }
 
-// forEachWorker calls move with a context in which the gate decides each disruptive call for that worker.
-func (r *Remover) forEachWorker(ctx context.Context, verb Verb, workers []*Worker, move func(context.Context, *Worker) error) error {
+// forEachWorker calls act with a context in which the gate decides each disruptive call for that worker.
+func (r *Remover) forEachWorker(ctx context.Context, verb Verb, workers []*Worker, act func(context.Context, *Worker) error) error {
 	return forEach(workers, func(_ int, w *Worker) error {
-		err := move(r.cfg.Gate.WithPermits(ctx, disruption.Finish, w.Owner(), w.ID), w)
+		err := act(r.cfg.Gate.WithPermits(ctx, disruption.Finish, w.Owner(), w.ID), w)
 		if condition.IsWait(err) {
 			w.Refused = condition.WaitReason(err)
 			return nil

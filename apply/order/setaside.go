@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// SetAside returns the steps of a plan in which the given ones will not run. The steps that need one of those are set aside too.
+// SetAside returns the steps of a plan in which the given ones will not run. The steps that need one of those are skipped too.
 // All others stop waiting for them, and keep their order among themselves.
 func SetAside(steps []Step, stopped []topology.Ref) []Step {
 	steps = separateStoppedTemplates(steps, stopped)

@@ -21,6 +21,9 @@ type Batch struct {
 
 // Next returns the next batch of a group's rolling update. It keeps at least the desired capacity minus maxUnavailable
 // instances available. The first new instance is a canary: it must be ready before a second old instance is touched.
+//
+// Otherwise a group of 10 with maxUnavailable 3 and no surge would terminate 3 working nodes for an image that does not boot. With a
+// canary it loses 1.
 func Next(group Group) Batch {
 	state := newGroupState(group)
 	if len(state.old) == 0 {
@@ -54,8 +57,9 @@ func (s groupState) startCanary() (start []string, surge int) {
 		return notReady, 0
 	}
 
-	// The canary may exceed maxSurge by one. An earlier commit may still use the whole surge, such as for a node whose drain is
-	// blocked, and a template that does not boot would then cost a working node.
+	// The canary may exceed maxSurge by one. Say a group of 4 with maxSurge 1 has 5 nodes, because a budget has blocked a drain for an
+	// earlier commit. Within maxSurge, the next commit would have to terminate a working node to find out that its template does not
+	// boot. It launches a sixth instead.
 	maySurge := s.maxSurge > 0 || s.NeedsRoom || s.CanarySpent
 	if maySurge && !s.CannotSurge && s.Raised <= s.maxSurge {
 		return nil, s.Raised + 1

@@ -75,8 +75,9 @@ func (s groupState) listDue(ending []string) []Instance {
 // SelectUnreplaced returns those of the instances in ending that get no replacement, because the surge has launched their successors
 // already. The surge is kept while other old instances need it.
 //
-// An instance does not qualify if that would leave its zone two short of another. Auto Scaling would rebalance the zones, and
-// terminate a node without a drain. Such an instance is replaced, and the next plan removes one from the zone that is too large.
+// Only an instance in a largest zone qualifies. Say a group of 3 has surged in zone a, so that a, b and c have 2, 1 and 1 instances.
+// If the one in b ended without a replacement, they would have 2, 0 and 1. Auto Scaling would rebalance that, and terminate a node in
+// a without a drain. So the instance in b is replaced, and one in a goes later.
 func SelectUnreplaced(group Group, ending []string) (ids []string) {
 	state := newGroupState(group)
 	spare := state.Raised - state.wantedSurge(ending)

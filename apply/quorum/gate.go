@@ -92,8 +92,11 @@ func (g *Gate) claimGroup(group topology.Ref) error {
 	return g.CheckOneGroup(group)
 }
 
-// CheckOneGroup returns a [*condition.WaitError] if this reconcile has changed the settings of another group. Auto Scaling applies new
-// settings asynchronously, so the gate could not see their effect yet.
+// CheckOneGroup returns a [*condition.WaitError] if this reconcile has changed the settings of another group.
+//
+// Auto Scaling acts on new settings some time later. Say a commit lets it resume terminations in zones a and b. A second after the
+// write to a, all three nodes are still ready, so the gate would allow the write to b too. If both then lose their instance, one
+// member of three is left.
 func (g *Gate) CheckOneGroup(group topology.Ref) error {
 	other := g.reconfigured.Load()
 	if other == nil || *other == group {

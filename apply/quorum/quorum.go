@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// Answer is the outcome of a Verdict. Stricter answers are smaller. The zero value is the strictest, so an unset verdict never
+// Answer is what a Verdict allows. Stricter answers are smaller. The zero value is the strictest, so an unset verdict never
 // lets anything proceed.
 type Answer int
 

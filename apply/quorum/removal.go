@@ -13,6 +13,9 @@ import (
 // CheckRemoval is the quorum gate: it decides whether the instance of a group may be taken out of service now. Every other
 // control-plane node must be ready, including those in the same zone, and every etcd cluster must keep a healthy majority without
 // the node.
+//
+// Counting votes is not enough. Say zone a has just got its new node, whose members vote already, but whose API server is not healthy
+// in the load balancer yet. etcd could spare b, because a and c are a majority. Only c would then serve clients.
 func CheckRemoval(status health.ControlPlane, group topology.Ref) Verdict {
 	candidate := status.Node(group)
 	var inProgress []string
@@ -76,9 +79,12 @@ func etcdUpgradeInProgress(status health.ControlPlane) condition.Condition {
 	return condition.Condition{}
 }
 
-// canIgnoreNotReady reports whether another node that is not ready should not block the removal of the candidate. That is so if
-// the other node's only problem is in Kubernetes, and the candidate is unhealthy. etcd and the load balancers do not depend on
-// Kubernetes readiness, and the candidate may be why Kubernetes does not answer.
+// canIgnoreNotReady reports whether another node that is not ready should not block the removal of the candidate. That is so if the
+// other node's only problem is in Kubernetes, and the candidate is unhealthy.
+//
+// Say node a is broken, and the Kubernetes API has stopped answering because of it. Then b and c do not count as ready either,
+// although their members vote and their targets are healthy. The repair of a would wait for b and c, and they for an API that only
+// this repair restores.
 func canIgnoreNotReady(status health.ControlPlane, other, candidate health.Node) bool {
 	unhealthy := candidate.FirstSymptom().IsSet() || candidate.IsNotReadyInKubernetes()
 	failsOnlyInKubernetes := len(other.FailedChecks) == 0 && len(status.MemberProblems(other)) == 0

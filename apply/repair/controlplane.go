@@ -17,7 +17,7 @@ import (
 // node carries the rules for a control-plane group.
 type node struct{ input.ControlPlaneGroup }
 
-// nodeRepairRules are applied in order, and the first that returns advice decides. Each rule relies on the earlier ones: for
+// nodeRepairRules are applied in order, and the first that returns a remediation decides. Each rule relies on the earlier ones: for
 // example, those after handleReadyNode only see a node that has a problem.
 var nodeRepairRules = []repairRule[node]{
 	node.handleReadyNode,
@@ -185,9 +185,11 @@ func (n node) waitIfUnobservable() action.Advice {
 	}
 }
 
-// waitForGracePeriod gives an instance that had been ready as long to recover as a new one has to boot. The period starts when
-// the instance is first seen unhealthy. It restarts when the checks begin or cease to confirm that it is broken, because time in
-// which Quorate merely could not reach the instance must not count.
+// waitForGracePeriod gives an instance that had been ready as long to recover as a new one has to boot. The period starts when the
+// instance is first seen unhealthy, and again when the checks begin or cease to confirm that it is broken.
+//
+// Say the limit is 15 minutes. For 14 of them a node is NotReady while its etcd members are healthy, and then an operator reboots it,
+// so that all checks fail. With one period for both, it would be terminated a minute into the reboot.
 func (n node) waitForGracePeriod() action.Advice {
 	instance := n.OnlyInstance()
 	mark := n.Marks.Unhealthy
@@ -245,7 +247,7 @@ func (n node) reportDamagedMember() action.Advice {
 	return n.damagedMemberAdvice(n.Unhealthy[0], "it does not recover, though another member on its instance is healthy")
 }
 
-// damagedMemberAdvice returns the advice to wait for an operator. A new instance would not help, because it would get the same
+// damagedMemberAdvice returns a wait for an operator. A new instance would not help, because it would get the same
 // volume. etcd-manager adds the member again if it starts with an empty volume, but only an operator may discard the old one.
 func (n node) damagedMemberAdvice(member health.UnhealthyMember, why string) action.Advice {
 	instance := n.OnlyInstance()
@@ -279,7 +281,7 @@ func (n node) waitIfUnconfirmed() action.Advice {
 	}
 }
 
-// terminateUnhealthy advises terminating a broken instance, unless it already replaces one that a repair terminated.
+// terminateUnhealthy terminates a broken instance, unless it already replaces one that a repair terminated.
 func (n node) terminateUnhealthy() action.Advice {
 	instance := n.OnlyInstance()
 	if n.replacesTerminated(instance) {

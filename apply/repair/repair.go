@@ -3,7 +3,7 @@
 // Start with [NextForControlPlane] and [NextForWorkers]. Both apply a list of rules in order, and the first that matches decides.
 // The operation's record is in the group's tags, as [groupstatus.Marks].
 //
-// AWS repairs most faults itself, so a group first gets a grace period. Then comes the smallest remedy that can help: detach a
+// AWS repairs most faults itself, so a group first gets a grace period. Then comes the smallest repair that can help: detach a
 // volume from a dead instance, or terminate an instance so that its group replaces it. Each is tried once, or a few times. After
 // that an operator must act. One failing health check is never enough to terminate an instance.
 package repair
@@ -36,7 +36,7 @@ func NextForWorkers(group input.WorkerGroup, paused bool) action.Advice {
 }
 
 // ApplyGate turns the termination of a control-plane instance into a wait if the quorum gate is closed. It also does if another
-// instance is being terminated, which the observation does not show yet. A termination that is left to an operator is judged too.
+// instance is being terminated, which the observation does not show yet. It also keeps an operator from being told to terminate such a node.
 func ApplyGate(status health.ControlPlane, advice action.Advice, isTerminatingAnother bool) action.Advice {
 	if advice.Verb != action.VerbTerminate {
 		advice.Reason = quorum.JudgeAdvice(status, advice.Group, advice.Reason)
@@ -65,7 +65,7 @@ func RecordTermination(group input.Group, instance string) action.Decision {
 	return action.Do(action.Mark{Group: group.Ref.Name, Key: topology.TagTerminated, Value: mark})
 }
 
-// A repairRule returns advice for a group, or the zero Advice if it does not apply.
+// A repairRule returns a remediation for a group, or the zero Advice if it does not apply.
 type repairRule[G any] func(G) action.Advice
 
 // applyRules returns the advice of the first rule that applies to the facts about a group.
@@ -82,7 +82,7 @@ func applyRules[G any](rules []repairRule[G], facts G) action.Advice {
 	return action.Advice{}
 }
 
-// noAction is returned by a rule to skip all later rules without giving advice. Callers never see it.
+// noAction is returned by a rule to skip all later rules without a remediation. Callers never see it.
 const noAction action.Verb = "nothing"
 
 // noActionIf returns noAction if skip is set. Otherwise it returns the zero Advice, so that later rules apply.

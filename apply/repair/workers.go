@@ -15,7 +15,7 @@ import (
 // workers carries the rules for a group without etcd members.
 type workers struct{ input.WorkerGroup }
 
-// workerRepairRules are applied in order, and the first that returns advice decides.
+// workerRepairRules are applied in order, and the first that returns a remediation decides.
 var workerRepairRules = []repairRule[workers]{
 	workers.skipIfTemplateFailed,
 	workers.checkLaunches,
@@ -74,7 +74,7 @@ func (w workers) exceedsTerminationLimit(worker health.Worker) bool {
 	return w.Marks.Terminated.Count >= maxConsecutiveTerminations && w.Marks.Terminated.Instance != worker.ID
 }
 
-// terminateUnjoined advises terminating the oldest instance that never joined the cluster, fails at least two health checks, and
+// terminateUnjoined terminates the oldest instance that never joined the cluster, fails at least two health checks, and
 // succeeds in none. It does so only while no other instance is booting. After maxConsecutiveTerminations it waits for an
 // operator: more instances do not fix a problem that keeps every new one from joining.
 func (w workers) terminateUnjoined() action.Advice {
@@ -114,7 +114,7 @@ func RemoveWorker(group input.Group, instance string) action.RemoveWorkers {
 	}
 }
 
-// terminateWithinLimit advises terminating an instance that has not joined, or waiting for an operator if that is one too many.
+// terminateWithinLimit terminates an instance that has not joined, or waits for an operator if that is one too many.
 func (w workers) terminateWithinLimit(worker health.Worker) action.Advice {
 	if w.exceedsTerminationLimit(worker) {
 		failures := fmt.Sprintf("instance %s of %s never joined (it %s), nor did %d before it",

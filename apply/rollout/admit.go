@@ -121,14 +121,17 @@ func (a *assessment) listBlockers(instance subject, drains bool) []condition.Con
 		case other.isUnchanged && isolated:
 			return false // the rollout cannot have broken it, and is going to replace it
 		case other.role == topology.APIServer && a.needsNewControlPlane():
-			return false // each would wait for the other
+			return false
 		}
 		return !other.isBootingWorker()
 	})
 }
 
-// needsNewControlPlane reports whether the cluster's API server nodes are its first, and the control plane has yet to be replaced. Only
-// a new control-plane node gives etcd the name and the certificate by which such a node reaches it.
+// needsNewControlPlane reports whether the cluster's API server nodes are its first, and the control plane has yet to be replaced.
+//
+// Say a commit adds the first group with the role APIServer. Its node launches at once, but only a new control-plane node gives etcd
+// the name and the certificate by which that node reaches it. If the unhealthy API server blocked replacements, as any other would,
+// the control plane would never get those.
 func (a *assessment) needsNewControlPlane() bool {
 	hasWorked := func(s subject) bool {
 		return s.role == topology.APIServer && !s.isUnvalidated && a.record.Baseline.Failing[s.id] == 0
@@ -145,8 +148,11 @@ func (a *assessment) isAnyReplacementBlocked() bool {
 // workersPerIsolatedFailure is the number of workers among which one may fail without blocking a rollout.
 const workersPerIsolatedFailure = 20
 
-// areWorkerFailuresIsolated reports whether at most one worker, or one in twenty, has failed. That happens in any cluster.
-// More failures suggest that the rollout is the cause.
+// areWorkerFailuresIsolated reports whether at most one worker, or one in twenty, has failed, and not all have.
+//
+// Among 100 Spot workers, one or two are being reclaimed at most times, so a rollout that waited for all to be healthy would hardly
+// ever take a step. Up to 5 may fail there, and count against the maxUnavailable of their groups. A sixth suggests that the rollout is
+// the cause.
 func (all subjects) areWorkerFailuresIsolated() bool {
 	workers := 0
 	failed := 0

@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// Probation has the first nodes of a change. The others wait until those have shown that it does no harm.
+// Probation has the canaries of a rollout. The other nodes wait until those have shown that the change does no harm. Whether a
+// template boots at all is tracked without Kubernetes, in [groupstatus.BootCanary].
 type Probation struct {
 	// Canaries has the first node replacement of each role, from the start of its drain.
 	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
@@ -36,7 +37,7 @@ type Canary struct {
 	Passed       bool      `json:"passed,omitempty"`
 }
 
-// A FirstDrain shows whether evicted pods run on a group's new nodes. Until it has passed, the group drains one node at a time.
+// A FirstDrain is the first node that a group drains. It shows whether evicted pods run on a group's new nodes. Until it has passed, the group drains one node at a time.
 type FirstDrain struct {
 	Instance string `json:"instance"`
 	// EndedAt is when the instance was first seen to be empty or gone.
@@ -134,7 +135,7 @@ func (a *assessment) hasValidatedNewNode(group topology.Ref) bool {
 	})
 }
 
-// updateFirstDrains lets a group's first drain pass once its pods run again. While another group keeps pods moving, it is enough that
+// updateFirstDrains lets a group's drain canary pass once its pods run again. While another group keeps pods moving, it is enough that
 // they have had their time to start: one that is still missing then blocks all drains by itself.
 func (p *Probation) updateFirstDrains(a *assessment) {
 	isMoving := a.record.Workloads.Has(func(entry eviction.Entry) bool { return entry.Moving })

@@ -21,7 +21,10 @@ func (r *Record) updateCauses(a *assessment) {
 }
 
 // findInstanceCause returns a cause if more of the group's new instances are overdue than healthy, which points to the launch
-// template. One bad instance beside a good one is more likely bad hardware.
+// template.
+//
+// If the first new node never becomes Ready, that is 1 against 0, and the group rolls back. If the tenth does not, after 9 have been
+// validated, it is more likely bad hardware. A rollback would drain those 9 working nodes once more.
 func (a *assessment) findInstanceCause(group trackedGroup) Cause {
 	if !group.RolloutStarted || !a.record.Active {
 		return Cause{}

@@ -12,7 +12,7 @@ type Checks struct {
 	Results []CheckResult
 }
 
-// A CheckResult is the outcome of one check.
+// A CheckResult is what one check has returned.
 type CheckResult struct {
 	Name  string
 	State CheckState
@@ -22,7 +22,7 @@ type CheckResult struct {
 
 func (c CheckResult) id() string { return checkPrefix + c.Name }
 
-// A CheckState is the verdict of a check.
+// A CheckState says whether a check succeeds.
 type CheckState int
 
 // The states of a check. An unknown check blocks a rollout too.

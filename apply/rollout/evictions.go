@@ -39,7 +39,7 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 
 	busy := map[string]bool{}
 	for other, instance := range e.instances {
-		// An empty node no longer counts, unless it has no successor. It is then the way back for its pods.
+		// An empty node no longer counts, unless it has no successor. Its pods may then have to return to it.
 		counts := e.runsPods(other) || e.in.Fates[other] == groupstatus.Remove
 		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other) && counts
 		if e.claimed[other] || drainsReadyWorker {

@@ -97,7 +97,7 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 	}
 }
 
-// haltForWorkload halts a group on whose new nodes a workload fails, so that it launches no more of them. Without a way back, the
+// haltForWorkload halts a group on whose new nodes a workload fails, so that it launches no more of them. If it cannot roll back, the
 // regression still stops the drains.
 func haltForWorkload(group input.Group) action.Advice {
 	if group.Health.Workload == "" || group.HasNewerTemplate || group.Marks.RolledFrom.Irreversible {
@@ -168,8 +168,11 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 	return templateFailure{}, false
 }
 
-// abandonTemplate takes a group off a failed template that the manifests have replaced already. A halt would end at once, and
-// begin again in each reconcile, ahead of the fix.
+// abandonTemplate takes a group off a failed template that the manifests have replaced already, without a halt.
+//
+// Say version 2 does not boot, and a commit with the fix arrives before its time limit is over, but cannot be written yet. A halt
+// blames the manifests that are being applied, which are now those of the fix. [HasFix] would find no change since, and the fix would
+// wait for a confirmation.
 func abandonTemplate(group input.Group, why string) action.Advice {
 	from := group.Marks.RolledFrom
 	if from.Irreversible {

@@ -94,7 +94,9 @@ func HasFix(in input.Cluster, group topology.Ref, halt groupstatus.Halt) bool {
 		return false // its template is not known yet
 	}
 
-	// kops also renders keys and addresses, which change without a commit. So its output counts only if the text has changed too.
+	// Both the text and what kops makes of it must have changed. Say the group has halted for a bad image. A commit to another group
+	// changes only the text. A new address of the API, which kops renders into the boot files, changes only the output. If either
+	// ended the halt, the group would launch the same bad image again, and might give up another working node for it.
 	then, now := halt.Manifests, hashManifests(in, group)
 	isEdited := then.IsSet() && now.Spec != then.Spec
 	if isEdited && (now.Boot != then.Boot || changesAddonOf(halt, in.Committed)) {

@@ -105,7 +105,11 @@ func rollBackWorkers(group input.WorkerGroup) action.Advice {
 	return wait("the group runs version " + good + " again")
 }
 
-// containWorkloadFailure rolls back only what a group launches. Its new nodes run other pods, which a rollback would evict again.
+// containWorkloadFailure rolls back only what a group launches, and keeps its nodes.
+//
+// Say 4 of 10 nodes are new when one Deployment turns out to crash on them. Replacing the 4 would evict all other pods on them a
+// second time, although those work. But if the group kept the new template, each node that an autoscaler adds would be another on
+// which it crashes.
 func containWorkloadFailure(group input.Group) action.Advice {
 	halt := group.Marks.Halt
 	if group.Health.HasRecovered {
@@ -191,7 +195,7 @@ func describeRollback(group input.Group, where string) condition.Condition {
 	).WithSince(halt.At)
 }
 
-// waitWhileHalted returns the advice to wait for a halted rollout, which only an author can resume.
+// waitWhileHalted returns a wait for a halted rollout, which only an author can resume.
 func waitWhileHalted(group input.Group, where, state string) action.Advice {
 	details := condition.Long{Whole: "; " + state + "; no other instance is replaced"}
 	reason := condition.Of(condition.RollHalted, "story", describeHalt(group, where), "state", details, "confirm", group.RetryID)

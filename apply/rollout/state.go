@@ -20,12 +20,12 @@ type State struct {
 	Evictions *Evictions
 
 	seen *assessment
-	// warnings describes the failures that are in the baseline, and strays the failing pods that no drain answers for.
+	// warnings describes the failures that are in the baseline, and unrelatedFailures the failing pods that no drain answers for.
 	warnings, strays []string
 	validations      map[topology.Ref]input.Validation
 }
 
-// Advance compares the observed nodes, pods and checks with the record of the latest rollout. It returns the input with its verdicts on
+// Advance compares the observed nodes, pods and checks with the record of the latest rollout. It returns the input with its validation of
 // the machines and the groups. Each call counts one success for every healthy subject, so call it once per reconcile. The caller must
 // not use the record again.
 func Advance(in input.Cluster, checks Checks, record Record) (input.Cluster, *State) {

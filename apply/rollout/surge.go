@@ -24,7 +24,7 @@ func Protect(in input.Cluster, group topology.Ref) action.Decision {
 	return action.Do(action.Protect{Group: group.Name, Instances: ids})
 }
 
-// SettleSurge gives back what Quorate has borrowed from a group and no longer needs: its sizes, and the choice of which instance ends.
+// SettleSurge restores a group's sizes, and removes Quorate's scale-in protection, once they are no longer needed.
 // It goes only by the observation, so it also finishes what a killed process has left.
 func SettleSurge(in input.Cluster, group topology.AutoScalingGroup) (decision action.Decision) {
 	ref := group.Ref()

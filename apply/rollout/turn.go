@@ -15,7 +15,7 @@ import (
 // A Scope is how much of its change a step may make now. A group may add capacity in every scope; see [AddCapacity].
 type Scope string
 
-// The scopes. Those between the first and the last are remedies, which go ahead of the plan's order.
+// The scopes. Those between the first and the last are for urgent changes, which run ahead of the plan's order.
 const (
 	// ScopeNone is for a step that waits.
 	ScopeNone Scope = "none"
@@ -115,8 +115,12 @@ func takeTurnInOrder(in input.Cluster, step order.Step) Turn {
 	return Turn{Scope: ScopeAll}
 }
 
-// goAheadIfRemedy returns the turn of a step that may go ahead of the plan's order, because it adds workers, may fix a failure, or
+// goAheadIfRemedy returns the turn of a step that may run ahead of the plan's order, because it adds workers, may fix a failure, or
 // disrupts nothing. For any other step it returns inOrder.
+//
+// Say commit 1 gives the workers an image on which evicted pods crash, and commit 2 reverts that and also resizes the control plane.
+// In the plan's order the control plane goes first, but it waits for those pods to recover. They recover only when the workers are
+// replaced, which would wait for the control plane.
 func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Turn) Turn {
 	change := step.Change
 	group, _ := change.Have.(topology.AutoScalingGroup)

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// An assessment is an observation with the verdict on each subject. Its methods only read.
+// An assessment is an observation with the health of each subject. Its methods only read.
 type assessment struct {
 	*view
 	record   *Record

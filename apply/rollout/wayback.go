@@ -138,12 +138,16 @@ func markWayBack(in Input, group topology.AutoScalingGroup, from groupstatus.Way
 	return from
 }
 
-// findValidatedVersion returns the newest launch template version of which the group has a healthy node, or "". The desired
-// content counts as newest, because a revert must not roll back to what it reverts.
+// findValidatedVersion returns the group's last good revision: the newest launch template version of which it has a healthy node, or
+// "".
+//
+// Say a rollout from version 1 to 2 is half done when a commit brings version 3, which fails. If nodes of 2 work, a rollback to 1
+// would replace them for nothing. If none ever has, a rollback to 2 might launch nothing at all. The desired content counts as newest:
+// if the commit is a revert to 1, and a node fails, a rollback to 2 would bring back what was reverted.
 func findValidatedVersion(in Input, group topology.AutoScalingGroup, from groupstatus.WayBack) (version string) {
 	ref := group.Ref()
 
-	// New tags do not make the nodes of this very attempt its way back.
+	// New tags do not make the revision of this very attempt the last good one.
 	if in.IsRevert(ref) || (from.IsSet() && !in.HasNewerTemplate(ref)) {
 		return from.Version
 	}

@@ -20,7 +20,7 @@ type Status struct {
 
 	// Trial is that of the template which the group launches. It is zero outside an attempt.
 	Trial Trial `json:"trial,omitzero"`
-	// Interrupted is the trial of an unproven template that the manifests still ask for, but that is no longer being tried.
+	// Interrupted is the canary of an unproven template that the manifests still ask for, but that is no longer being tried.
 	Interrupted Trial `json:"interrupted,omitzero"`
 }
 
@@ -71,7 +71,7 @@ const (
 // IsOld reports whether the plan lists the instance among those that go.
 func (f Fate) IsOld() bool { return f == Replace || f == Remove }
 
-// A Machine is the verdict on one instance.
+// A Machine is the status of one instance.
 type Machine struct {
 	Readiness Readiness
 	// HasFailed is set if it has had no Ready node for quorate.dev/ready-within.

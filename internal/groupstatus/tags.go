@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// publishedTags are the marks that forbid something, that a rollback needs, or that say what Quorate has borrowed.
+// publishedTags are the marks that forbid something, that a rollback needs, or that have the sizes from before a surge.
 var publishedTags = []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated, topology.TagSurge}
 
 // selectPublished returns a copy of tags with only the [publishedTags] that have a value.
@@ -91,6 +91,8 @@ func wasRolledWithKops(saved Marks, seen Observation, want Revision) bool {
 		}
 	}
 
-	// One Ready node ends no halt. It says nothing about a workload or a load balancer, and an autoscaler may have launched it.
+	// All nodes must be new. Say a group of 5 has halted because a workload crashes on its new nodes. An operator runs kops update
+	// cluster, which deletes the tags and writes the failed template again, and an autoscaler adds a node that becomes Ready. If that
+	// ended the halt, the rollout would drain the old nodes, on which the workload still runs.
 	return proofs > 0 && proofs == len(seen.Members)
 }

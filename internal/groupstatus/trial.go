@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A Trial is the time that a group has had to produce a working node from one launch template. It outlives the instances, which Auto
-// Scaling or an autoscaler may replace before any of them is late.
+// A Trial tracks whether a launch template produces a working node, and how much time it has had for that. It outlives the instances,
+// which Auto Scaling or an autoscaler may replace before any of them is late.
 type Trial struct {
 	Revision
 	// Version is the newest version of the template. WrittenAt is when the group was first seen with its content.
@@ -43,6 +43,9 @@ func (t Trial) IsCanaryLate(now time.Time) bool {
 
 // ReadySince returns the time from which quorate.dev/ready-within counts for an instance with the given launch time. Until the
 // template is proven, all its instances share one time limit.
+//
+// Say the limit is 20 minutes, and the cluster autoscaler replaces each instance that has not joined after 15. With a clock for each
+// instance, none would ever be late, and a template that cannot boot would never halt.
 func (t Trial) ReadySince(launched time.Time) time.Time {
 	hasOwnLimit := t.Proven && launched.After(t.Start)
 	if t.Start.IsZero() || hasOwnLimit {
@@ -51,7 +54,7 @@ func (t Trial) ReadySince(launched time.Time) time.Time {
 	return t.Start
 }
 
-// isLaunchedIn reports whether the group launches the change that is on trial. A rollback is another change, even if only its labels differ.
+// isLaunchedIn reports whether the group launches the change that the canary is for. A rollback is another change, even if only its labels differ.
 func (t Trial) isLaunchedIn(seen Observation) bool {
 	if t.WrittenAt.IsZero() {
 		return false

@@ -11,6 +11,10 @@ import (
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
 // Teardown. mayWrite means that this process holds the cluster's lease, the lock that allows it to make changes.
+//
+// A plan that may not proceed still gets FinishInFlight, and not PlanOnly. Say a freeze of three days begins while the control-plane
+// node in zone a is deregistered and drained. PlanOnly would leave it out of service, and repair no other node, until the freeze ends.
+// Apply would go on to zone b.
 func decideMode(result Result, mayWrite bool) (input.Mode, condition.Condition) {
 	planned := result.Planned
 	reason := holdReason(result)

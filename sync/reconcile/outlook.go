@@ -7,7 +7,7 @@ import (
 )
 
 // forecast returns all that a plan waits for. The verdict cannot say that: the rules are not asked during a pause or before a
-// confirmation, and a remedy that goes ahead has a verdict of its own.
+// confirmation, and a part that is exempt has a verdict of its own.
 func (run reconcileRun) forecast(planned planning.Planned) status.Outlook {
 	if !hasEffect(planned) {
 		return status.Outlook{}

@@ -93,7 +93,7 @@ func (run reconcileRun) recordDriftStart(ctx context.Context, result Result) err
 	return run.tracker.RecordPending(ctx, listPartsAhead(result))
 }
 
-// listPartsAhead returns what may change although the manifests wait: the remedies, and the volumes of a restore.
+// listPartsAhead returns what may change although the manifests wait: added capacity, a revert, and the volumes of a restore.
 func listPartsAhead(result Result) drift.Parts {
 	ahead := result.growth
 	if result.postponed.IsSet() {

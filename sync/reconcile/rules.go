@@ -42,7 +42,7 @@ func requireConfirmation(source Source, planned planning.Planned) *rules.Verdict
 	return nil
 }
 
-// enforceRules sets the result's verdict, and lets the remedies go ahead of a plan that is blocked. If a user can override the
+// enforceRules sets the result's verdict, and lets added capacity, a revert or a restore go ahead of a plan that is blocked. If a user can override the
 // verdict, it adds the ID for that.
 func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error {
 	planned := result.Planned
