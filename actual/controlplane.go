@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// A ControlPlane is what AWS, etcd and Kubernetes reported about the control plane at one moment. actual/health judges it.
+// A ControlPlane is what AWS, etcd and Kubernetes reported about the control plane at one moment. actual/health assesses it.
 type ControlPlane struct {
 	At time.Time
 	// ProbedAt is when etcd was probed, by the local clock. The age of the observation counts from it.

@@ -81,16 +81,16 @@ func (d Drain) waitReason() condition.Condition {
 		return condition.Of(condition.DrainEnding, "node", d.Node.Name)
 	}
 
-	obstacle := d.Blockers[0]
+	blocker := d.Blockers[0]
 	remedy := "let its owner run more pods, or allow one to be unavailable"
-	if obstacle.Budget == "" {
+	if blocker.Budget == "" {
 		remedy = "let its owner move or delete the pod"
 	}
-	if !obstacle.Permanent {
+	if !blocker.Permanent {
 		remedy += "; the drain continues by itself once the pods are healthy"
 	}
 
-	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", obstacle, "how", remedy)
+	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", blocker, "how", remedy)
 	if owners := strings.Join(d.Owners, ", "); owners != "" {
 		blocked = blocked.WithActor(condition.Actor(owners))
 	}

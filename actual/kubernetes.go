@@ -56,7 +56,7 @@ func (n Nodes) ReuseOrList(ctx context.Context, api NodeLister) Nodes {
 type Kubernetes struct {
 	Nodes Nodes
 	Pods  []kube.Pod
-	// OnlySystemPods is set if Pods may have only the namespaces that health is judged from.
+	// OnlySystemPods is set if Pods may have only the namespaces that health is assessed from.
 	OnlySystemPods bool
 	// Replicas has the number of pods that each Deployment and StatefulSet wants.
 	Replicas map[string]int

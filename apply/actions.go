@@ -67,7 +67,7 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error 
 		return e.resources.Takeovers.Await(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
 	case action.AwaitCapacity:
 		var wait condition.Condition
-		err := e.recorder.Update(ctx, func(s *rollout.State) { wait = s.Removals.AwaitCapacity(a.Group) })
+		err := e.recorder.Update(ctx, func(s *rollout.State) { wait = s.Removals.RequestCapacityForDeletion(a.Group) })
 		return cmp.Or(err, condition.WaitIdle(wait))
 	case action.AwaitVolumeGrowth:
 		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())

@@ -12,29 +12,29 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 )
 
-// adviseControlPlane returns the next action for a group. A halt or a rollback takes precedence over a repair.
-func adviseControlPlane(g input.ControlPlaneGroup) action.Advice {
-	return chooseAdvice(g.Group, rollout.NextForControlPlane(g), repair.NextForControlPlane(g))
+// remediateControlPlane returns the next action for a group. A halt or a rollback takes precedence over a repair.
+func remediateControlPlane(g input.ControlPlaneGroup) action.Remediation {
+	return chooseRemediation(g.Group, rollout.NextForControlPlane(g), repair.NextForControlPlane(g))
 }
 
-func adviseWorkers(g input.WorkerGroup, paused bool) action.Advice {
-	return chooseAdvice(g.Group, rollout.NextForWorkers(g), repair.NextForWorkers(g, paused))
+func remediateWorkers(g input.WorkerGroup, paused bool) action.Remediation {
+	return chooseRemediation(g.Group, rollout.NextForWorkers(g), repair.NextForWorkers(g, paused))
 }
 
-// chooseAdvice chooses between the remediations of the rollout and of the repair for a group.
-func chooseAdvice(g input.Group, ofRollout, ofRepair action.Advice) action.Advice {
+// chooseRemediation chooses between the remediations of the rollout and of the repair for a group.
+func chooseRemediation(g input.Group, ofRollout, ofRepair action.Remediation) action.Remediation {
 	switch {
 	case g.Err != nil:
-		return action.Advice{Verb: action.VerbWait, Reason: condition.Of(condition.GroupNotJudged, "group", g.Ref)}.For(g.Ref)
+		return action.Remediation{Verb: action.VerbWait, Reason: condition.Of(condition.GroupNotJudged, "group", g.Ref)}.For(g.Ref)
 	case g.Deleting:
-		return action.Advice{}
+		return action.Remediation{}
 	}
 	return requireAcceptance(g, preferRollout(ofRollout, ofRepair))
 }
 
-// preferRollout returns the rollout's advice, unless it has none, or only waits while the repair can act. A halt that only waits
+// preferRollout returns the rollout's remediation, unless it has none, or only waits while the repair can act. A halt that only waits
 // for its author does not keep a failed node from being repaired.
-func preferRollout(ofRollout, ofRepair action.Advice) action.Advice {
+func preferRollout(ofRollout, ofRepair action.Remediation) action.Remediation {
 	switch {
 	case ofRollout.IsEmpty():
 		return ofRepair
@@ -52,37 +52,37 @@ func preferRollout(ofRollout, ofRepair action.Advice) action.Advice {
 }
 
 // requireAcceptance holds back a remediation that removes a group's nodes, or clears the tags that a rollback needs, until Auto Scaling has
-// accepted the group's launch template. A refused template is reported even if there is no advice.
-func requireAcceptance(g input.Group, advice action.Advice) action.Advice {
+// accepted the group's launch template. A refused template is reported even if there is no remediation.
+func requireAcceptance(g input.Group, remediation action.Remediation) action.Remediation {
 	needsTemplate := []action.Verb{action.VerbTerminate, action.VerbRollBackInstances, action.VerbClearMarks}
-	isUnaffected := !advice.IsEmpty() && !slices.Contains(needsTemplate, advice.Verb)
+	isUnaffected := !remediation.IsEmpty() && !slices.Contains(needsTemplate, remediation.Verb)
 	if !g.Unaccepted || isUnaffected {
-		return advice
+		return remediation
 	}
 
 	why := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not checked the launch template of "+g.Ref.Name+" yet")
 	switch {
 	case g.HasNewerTemplate && !g.Marks.IsHalted:
-		return action.Advice{} // the plan is about to replace this template
+		return action.Remediation{} // the plan is about to replace this template
 	case g.Refusal != "":
 		why = condition.Of(condition.TemplateRefused, "group", g.Ref, "version", g.Version, "why", g.Refusal)
-	case advice.IsEmpty():
-		return advice
+	case remediation.IsEmpty():
+		return remediation
 	}
-	return action.Advice{Verb: action.VerbWait, Reason: why}.For(g.Ref)
+	return action.Remediation{Verb: action.VerbWait, Reason: why}.For(g.Ref)
 }
 
 // requireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
-func (e *executor) requireImage(ctx context.Context, group input.Group, advice action.Advice) action.Advice {
+func (e *executor) requireImage(ctx context.Context, group input.Group, remediation action.Remediation) action.Remediation {
 	versionToLaunch := map[action.Verb]string{
 		action.VerbTerminate:         group.Version,
 		action.VerbRollBackInstances: group.Version,
 		action.VerbRollBackGroup:     group.Marks.Halt.LastGoodVersion,
 	}
-	if version := versionToLaunch[advice.Verb]; version != "" {
+	if version := versionToLaunch[remediation.Verb]; version != "" {
 		if why := node.CheckImage(ctx, e.reader, e.in.Bindings, group.Want, version); why.IsSet() {
-			return advice.WaitFor(why)
+			return remediation.BlockedBy(why)
 		}
 	}
-	return advice
+	return remediation
 }

@@ -15,7 +15,7 @@ import (
 
 func TestTwoFailedChecksRejectANewTemplate(t *testing.T) {
 	now := time.Date(2026, 12, 25, 3, 0, 0, 0, time.UTC)
-	rolling := input.Group{Now: now, Desired: 1, Version: "2", Marks: groupstatus.Marks{RolledFrom: groupstatus.WayBack{At: now, Version: "1"}}}
+	rolling := input.Group{Now: now, Desired: 1, Version: "2", Marks: groupstatus.Marks{RolledFrom: groupstatus.RollbackPoint{At: now, Version: "1"}}}
 	halted := input.Group{Now: now, Desired: 1, Version: "1", Marks: groupstatus.Marks{}.WithHalt(groupstatus.Halt{At: now, Version: "2", LastGoodVersion: "1"})}
 	for name, c := range map[string]struct {
 		group                   input.Group
@@ -32,7 +32,7 @@ func TestTwoFailedChecksRejectANewTemplate(t *testing.T) {
 			Problems:     []condition.Condition{{MessageID: condition.TargetNotHealthy}},
 			HealthChecks: []health.Check{{Result: c.etcd}, {Result: c.balancer}, {Result: c.kubelet}},
 		}
-		if got := apply.Advise(n); got.Verb != c.want {
+		if got := apply.Remediate(n); got.Verb != c.want {
 			t.Errorf("%s: unexpected action %s: %s", name, got.Verb, got.Reason)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 )
 
 // nodeRules returns the invariants for control-plane groups; see workerRules.
-func nodeRules(n input.ControlPlaneGroup, a action.Advice, age time.Duration) []rule {
-	halted, trial := n.Marks.IsHalted, n.Marks.RolledFrom.IsSet() && n.Version == "7"
+func nodeRules(n input.ControlPlaneGroup, a action.Remediation, age time.Duration) []rule {
+	halted, unproven := n.Marks.IsHalted, n.Marks.RolledFrom.IsSet() && n.Version == "7"
 	recovered, current := len(n.Problems) == 0, n.Instances[0].Version == n.Version
 	confirmed := len(n.HealthChecks) == 2 && n.HealthChecks[1].Result == health.CheckFailed
 	repairs := a.Verb == action.VerbTerminate && !halted
@@ -31,13 +31,13 @@ func nodeRules(n input.ControlPlaneGroup, a action.Advice, age time.Duration) []
 		{"an instance that a roll replaces is left to the roll", repairs && n.RolloutPending},
 		{"an outage of the zone is not blamed on instance or template", (repairs || a.Verb == action.VerbHalt) && n.ZoneDown},
 		{"no instance is replaced while its volume is elsewhere", repairs && n.Volumes[0].AttachedTo != "i-new"},
-		{"an unproven template is not tried twice", repairs && trial && current},
-		{"only an instance of an unproven template halts a roll, once", a.Verb == action.VerbHalt && (!trial || !current || halted)},
+		{"an unproven template is not tried twice", repairs && unproven && current},
+		{"only an instance of an unproven template halts a roll, once", a.Verb == action.VerbHalt && (!unproven || !current || halted)},
 		{"the template goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && n.Version == "7")},
 		{"only a repair terminates an instance of the good version", a.Verb == action.VerbTerminate && halted && current && !a.Reason.Is(condition.NodeEnded)},
 		{"a halt is reported until it ends", halted && !a.Reason.IsSet()},
 		{"a halt outlives the marks of a repair", halted && slices.Contains(repair.ListObsoleteMarks(n.Group), topology.TagHalted)},
-		{"the way back stays until the new instance has recovered", a.Verb == action.VerbClearMarks && !halted && (!recovered || !current)},
+		{"the rollback point stays until the new instance has recovered", a.Verb == action.VerbClearMarks && !halted && (!recovered || !current)},
 		{"a running instance keeps its volume", a.Verb == action.VerbDetach || a.Verb == action.VerbForceDetach},
 	}
 }
@@ -51,7 +51,7 @@ func TestNodeAdviceSatisfiesAllInvariants(t *testing.T) {
 	) {
 		for _, age := range []time.Duration{14 * time.Minute, 2 * time.Hour} {
 			n := failingNode(age, changes...)
-			a := apply.Advise(n)
+			a := apply.Remediate(n)
 			advised[a.Verb] = true
 			wantNoViolations(t, n, a, nodeRules(n, a, age))
 		}
@@ -85,7 +85,7 @@ func TestANewTemplateIsNotBlamedForTheFailedLaunchesOfTheOldOne(t *testing.T) {
 	for pinned, want := range map[time.Duration]action.Verb{time.Minute: action.VerbWait, 14 * time.Minute: action.VerbWait, 16 * time.Minute: action.VerbHalt} {
 		n := failingNode(0, rolledFrom6, launchFails(time.Hour, noCapacityMessage))
 		n.Marks.RolledFrom.At = now.Add(-pinned)
-		a := apply.Advise(n)
+		a := apply.Remediate(n)
 		if a.Verb != want || want == action.VerbWait && !a.Reason.Until.Equal(now.Add(15*time.Minute-pinned)) {
 			t.Errorf("%s after the group was updated: got %q until %s, want %q", pinned, a.Verb, a.Reason.Until, want)
 		}
@@ -97,10 +97,10 @@ func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 		n.Instances = append(n.Instances, actual.Instance{ID: "i-other", Version: "7", Launched: now})
 	}
 	for name, n := range map[string]input.ControlPlaneGroup{
-		"it has two instances for a moment":             failingNode(time.Hour, markedUnhealthy(time.Hour, "i-new"), another),
-		"the way back is recorded, and the pin is next": failingNode(time.Hour, nodeRecovered, rolledFrom6, launches6, instanceOf6, rolloutPending),
+		"it has two instances for a moment":                   failingNode(time.Hour, markedUnhealthy(time.Hour, "i-new"), another),
+		"the rollback point is recorded, and the pin is next": failingNode(time.Hour, nodeRecovered, rolledFrom6, launches6, instanceOf6, rolloutPending),
 	} {
-		if a := apply.Advise(n); !a.IsEmpty() {
+		if a := apply.Remediate(n); !a.IsEmpty() {
 			t.Errorf("%s: got %q: %s; want no action", name, a.Verb, a.Reason)
 		}
 	}
@@ -109,7 +109,7 @@ func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 // A second halt would overwrite the time and the instance in the tag of the first.
 func TestAHaltedGroupThatCannotLaunchIsNotHaltedAgain(t *testing.T) {
 	for _, change := range []func(*input.ControlPlaneGroup){launches6, noLastGoodVersion} {
-		a := apply.Advise(failingNode(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noCapacityMessage)))
+		a := apply.Remediate(failingNode(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noCapacityMessage)))
 		if a.Verb != action.VerbWait || !a.Reason.Until.IsZero() {
 			t.Errorf("got %q until %s: %s; want a wait without a deadline", a.Verb, a.Reason.Until, a.Reason)
 		}

@@ -23,7 +23,7 @@ func TestNodeIsTerminatedOnlyIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 		}
 		want := broken.MatchString(sequence)
 		n.Marks.Unhealthy.Inconclusive = !want // the results have not changed for an hour
-		if a := apply.Advise(n); (a.Verb == action.VerbTerminate) != want || (a.Verb == action.VerbWait) == want {
+		if a := apply.Remediate(n); (a.Verb == action.VerbTerminate) != want || (a.Verb == action.VerbWait) == want {
 			t.Errorf("check results %q lead to %q: %s; want a termination if two fail and none succeeds, and otherwise a wait", sequence, a.Verb, a.Reason)
 		}
 		for c := range results {

@@ -22,7 +22,7 @@ func TestAnIrreversibleRolloutIsRolledBackOnlyIfNothingWasLaunched(t *testing.T)
 		"an instance was launched, and then none": {launch: actual.Launch{Failure: noCapacityMessage, Succeeded: began.Add(time.Minute)}},
 		"every launch failed":                     {launch: actual.Launch{Failure: noCapacityMessage, Succeeded: began.Add(-time.Minute)}, good: "6"},
 	} {
-		from := groupstatus.WayBack{At: began, Version: "6", Irreversible: true}
+		from := groupstatus.RollbackPoint{At: began, Version: "6", Irreversible: true}
 		g := input.Group{Now: now, Version: "7", Marks: groupstatus.Marks{RolledFrom: from}, Launch: c.launch}
 		if halt := (rollout.Record{}).HaltMark(input.Cluster{}, g, c.instance); halt.LastGoodVersion != c.good || halt.Irreversible != (c.good == "") {
 			t.Errorf("%s: HaltMark() = %q, want a last good version only if every launch failed", name, halt)

@@ -15,7 +15,7 @@ func TestMalformedHaltTagIsRemovedWithoutARollback(t *testing.T) {
 	for _, value := range []string{"", "true", "= ==", "for=new good=6", "at=yesterday for=new good=6"} {
 		n := failingNode(time.Hour, nodeRecovered)
 		n.Marks = groupstatus.ParseMarks(topology.Tags{topology.TagHalted: value})
-		if a := apply.Advise(n); a.Verb != action.VerbClearMarks {
+		if a := apply.Remediate(n); a.Verb != action.VerbClearMarks {
 			t.Errorf("tag %q leads to %q: %s; want ClearMarks", value, a.Verb, a.Reason)
 		}
 	}
@@ -41,7 +41,7 @@ func TestNoTagCausesATerminationWithoutTwoFailedChecks(t *testing.T) {
 			for _, version := range []string{"6", "7"} {
 				n := failingNode(time.Hour, observation)
 				n.Marks, n.Instances[0].Version = groupstatus.ParseMarks(tags), version
-				if a := apply.Advise(n); a.Verb == action.VerbTerminate || a.Verb == action.VerbHalt {
+				if a := apply.Remediate(n); a.Verb == action.VerbTerminate || a.Verb == action.VerbHalt {
 					t.Fatalf("tags %q lead to %q: %s; want neither a termination nor a halt", tags, a.Verb, a.Reason)
 				}
 			}

@@ -20,7 +20,7 @@ func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
 	events, main := health.UnhealthyMember{Etcd: "events", Name: "b"}, health.UnhealthyMember{Etcd: "main", Name: "b"}
 	corrupt := health.UnhealthyMember{Etcd: "main", Name: "b", Corrupt: true}
 	unhealthy := func(at time.Time) groupstatus.Marks {
-		return groupstatus.Marks{Unhealthy: groupstatus.Sighting{At: at, Instance: "i-2"}}
+		return groupstatus.Marks{Unhealthy: groupstatus.UnhealthyInstance{At: at, Instance: "i-2"}}
 	}
 	afterTermination := groupstatus.Marks{Terminated: groupstatus.Termination{At: long, Instance: "i-1"}}
 
@@ -49,7 +49,7 @@ func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
 				Instances: []actual.Instance{{ID: "i-2", Version: "1", Launched: tc.launched}}, HasVolumes: !tc.lacksVolumes, Members: 2, Unhealthy: tc.failing, WaitsToJoin: tc.waitsToJoin,
 				HealthChecks: []health.Check{{Name: "etcd", Result: health.CheckFailed}, {Name: "node", Result: health.CheckFailed}},
 			}
-			if got := apply.Advise(m); got.Verb != tc.want || got.Reason.Who != tc.who {
+			if got := apply.Remediate(m); got.Verb != tc.want || got.Reason.Who != tc.who {
 				t.Errorf("got verb %q for actor %q: %s; want %q for %q", got.Verb, got.Reason.Who, got.Reason, tc.want, tc.who)
 			}
 		})

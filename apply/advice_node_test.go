@@ -50,7 +50,7 @@ func volumeOnOldInstance(state, attachment string) func(*input.ControlPlaneGroup
 func nodeRecovered(m *input.ControlPlaneGroup) { m.Problems = nil }
 
 func rolledFrom6(m *input.ControlPlaneGroup) {
-	m.Marks.RolledFrom = groupstatus.WayBack{At: now.Add(-time.Hour), Version: "6"}
+	m.Marks.RolledFrom = groupstatus.RollbackPoint{At: now.Add(-time.Hour), Version: "6"}
 	m.Marks.IsRolling = !m.Marks.IsHalted
 	m.Marks.TagKeys = []string{topology.TagRolledFrom}
 }
@@ -97,7 +97,7 @@ func launchFails(ago time.Duration, message string) func(*input.ControlPlaneGrou
 
 func markedUnhealthy(ago time.Duration, instance string) func(*input.ControlPlaneGroup) {
 	return func(m *input.ControlPlaneGroup) {
-		m.Marks.Unhealthy = groupstatus.Sighting{At: now.Add(-ago), Instance: instance}
+		m.Marks.Unhealthy = groupstatus.UnhealthyInstance{At: now.Add(-ago), Instance: instance}
 	}
 }
 
@@ -121,7 +121,7 @@ func unobservable(m *input.ControlPlaneGroup) {
 
 func markedInconclusive(ago time.Duration) func(*input.ControlPlaneGroup) {
 	return func(m *input.ControlPlaneGroup) {
-		m.Marks.Unhealthy = groupstatus.Sighting{At: now.Add(-ago), Instance: "i-new", Inconclusive: true}
+		m.Marks.Unhealthy = groupstatus.UnhealthyInstance{At: now.Add(-ago), Instance: "i-new", Inconclusive: true}
 	}
 }
 
@@ -187,7 +187,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"the first instance of a new template gets its time", failingNode(14*time.Minute, rolledFrom6), "", "", "", ""},
 		{"then the roll halts", failingNode(16*time.Minute, rolledFrom6), action.VerbHalt, "i-new", "b did not recover within 15 min with template version 7: member b of etcd main is unhealthy; the rollout halts", condition.Service},
 		{"but not on one word", failingNode(16*time.Minute, rolledFrom6, onlyEtcdFails), action.VerbWait, "i-new", "One failed check is not enough to replace it", condition.Operator},
-		{"a retry replaces the instance that has failed", failingNode(time.Hour, rolledFrom6, func(m *input.ControlPlaneGroup) { m.Trial.RetriedAt = now }),
+		{"a retry replaces the instance that has failed", failingNode(time.Hour, rolledFrom6, func(m *input.ControlPlaneGroup) { m.BootCanary.RetriedAt = now }),
 			action.VerbTerminate, "i-new", "it is terminated", condition.Service},
 		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "b did not recover", condition.Service},
 		{"also if AWS lists only the latest failures", failingNode(0, rolledFrom6, launchFails(time.Minute, noCapacityMessage), func(m *input.ControlPlaneGroup) { m.Launch.MayBeOlder = true }),
@@ -200,7 +200,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"but not for ever", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6), action.VerbRecordUnhealthy, "i-new", "its node of version 6 is not healthy either: member b", condition.Author},
 		{"then it is repaired as in any zone", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, markedUnhealthy(16*time.Minute, "i-new")), action.VerbTerminate, "i-new", "it is terminated", condition.Service},
 		{"a template that AWS refuses halts at once", failingNode(time.Hour, rolledFrom6, instanceOf6, nodeRecovered, refused), action.VerbHalt, "", "AWS refuses version 7", condition.Service},
-		{"a way back that AWS refuses is given up", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, refused), action.VerbAbandonRollback, "", "AWS refuses version 6", condition.Author},
+		{"a rollback point that AWS refuses is given up", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, refused), action.VerbAbandonRollback, "", "AWS refuses version 6", condition.Author},
 		{"no instance goes before AWS has answered", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, unaccepted), action.VerbWait, "", "has not checked the launch template", condition.Service},
 		{"a fix made with kops is not rolled back", failingNode(time.Hour, rolledFrom6, haltedAt7, launches9), action.VerbWait, "", "it has since been changed to version 9", condition.Author},
 		{"nor is a template that keeps returning", failingNode(time.Hour, rolledFrom6, haltedAt7, rolledBackThrice), action.VerbWait, "", "keeps returning", condition.Author},
@@ -214,7 +214,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"but not before it was replaced", failingNode(time.Hour, nodeRecovered, rolledFrom6, instanceOf6), "", "", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := apply.Advise(c.facts)
+			a := apply.Remediate(c.facts)
 			target := a.Instance
 			if a.Volume != "" {
 				target = a.Volume
@@ -257,7 +257,7 @@ func TestReasonHasStartTimeAndDeadline(t *testing.T) {
 		"nor has a volume on an instance that runs": {facts: failingNode(11*m, volumeOnOldInstance("running", "attached")), since: ago(11 * m)},
 		"a proven template may fail for ever":       {facts: failingNode(0, launchFails(50*m, noCapacityMessage)), since: ago(50 * m)},
 	} {
-		if got := apply.Advise(c.facts).Reason; !got.Since.Equal(c.since) || !got.Until.Equal(c.until) {
+		if got := apply.Remediate(c.facts).Reason; !got.Since.Equal(c.since) || !got.Until.Equal(c.until) {
 			t.Errorf("%s: since %s until %s, want %s and %s: %s", name, got.Since, got.Until, c.since, c.until, got)
 		}
 	}
@@ -279,7 +279,7 @@ func TestGracePeriodEndsExactlyAtItsLimit(t *testing.T) {
 			for after, want := range map[time.Duration]action.Verb{limit - time.Second: c.before, limit: c.at} {
 				n := c.facts(after)
 				n.ReadyWithin = setting
-				if got := apply.Advise(n).Verb; got != want {
+				if got := apply.Remediate(n).Verb; got != want {
 					t.Errorf("time %s, after %s of %s: verb = %q, want %q", name, after, limit, got, want)
 				}
 			}

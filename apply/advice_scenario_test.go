@@ -51,8 +51,8 @@ func newScenario(pinned string, age time.Duration) scenario {
 	return scenario{now: now, tags: topology.Tags{}, pinned: pinned, instance: actual.Instance{ID: "i-0", Version: pinned, Launched: now.Add(-age)}}
 }
 
-// observe advances the scenario by one reconcile. It returns the new state, the observed node and the advice.
-func (s scenario) observe(letter byte) (scenario, input.ControlPlaneGroup, action.Advice) {
+// observe advances the scenario by one reconcile. It returns the new state, the observed node and the remediation.
+func (s scenario) observe(letter byte) (scenario, input.ControlPlaneGroup, action.Remediation) {
 	s.now, s.history, s.instanceHistory = s.now.Add(tick), s.history+string(letter), s.instanceHistory+string(letter)
 	n := failingNode(0, observations[letter])
 	n.Now, n.Version, n.Instances, n.Volumes = s.now, s.pinned, []actual.Instance{s.instance}, nil
@@ -60,15 +60,15 @@ func (s scenario) observe(letter byte) (scenario, input.ControlPlaneGroup, actio
 	if letter == 'w' {
 		s.terminations = 0
 	}
-	return s, n, apply.Advise(n)
+	return s, n, apply.Remediate(n)
 }
 
-// applyAdvice acts on the advice as the executor does when the quorum gate is open.
-func (s scenario) applyAdvice(n input.ControlPlaneGroup, a action.Advice) scenario {
+// applyAdvice acts on the remediation as the executor does when the quorum gate is open.
+func (s scenario) applyAdvice(n input.ControlPlaneGroup, a action.Remediation) scenario {
 	s.tags = maps.Clone(s.tags)
 	switch a.Verb {
 	case action.VerbRecordUnhealthy:
-		s.tags[topology.TagUnhealthy] = groupstatus.Sighting{At: s.now, Instance: a.Instance, Inconclusive: a.Inconclusive}.String()
+		s.tags[topology.TagUnhealthy] = groupstatus.UnhealthyInstance{At: s.now, Instance: a.Instance, Inconclusive: a.Inconclusive}.String()
 	case action.VerbClearMarks:
 		for _, key := range n.Marks.TagKeys {
 			delete(s.tags, key)
@@ -90,7 +90,7 @@ func (s scenario) applyAdvice(n input.ControlPlaneGroup, a action.Advice) scenar
 }
 
 // checkAllSequences checks the rules after each observation of each sequence of the given length. It returns the advised verbs.
-func checkAllSequences(t *testing.T, s scenario, length int, rules func(scenario, input.ControlPlaneGroup, action.Advice) []rule) map[action.Verb]bool {
+func checkAllSequences(t *testing.T, s scenario, length int, rules func(scenario, input.ControlPlaneGroup, action.Remediation) []rule) map[action.Verb]bool {
 	advised := map[action.Verb]bool{}
 	var extend func(scenario)
 	extend = func(before scenario) {
@@ -108,7 +108,7 @@ func checkAllSequences(t *testing.T, s scenario, length int, rules func(scenario
 }
 
 func TestInstanceIsTerminatedOnlyIfBrokenForTheWholeGracePeriod(t *testing.T) {
-	advised := checkAllSequences(t, newScenario("7", time.Hour), 6, func(s scenario, n input.ControlPlaneGroup, a action.Advice) []rule {
+	advised := checkAllSequences(t, newScenario("7", time.Hour), 6, func(s scenario, n input.ControlPlaneGroup, a action.Remediation) []rule {
 		terminates, last := a.Verb == action.VerbTerminate, s.instanceHistory[len(s.instanceHistory)-1]
 		// A zone outage does not count as a recovery, and does not allow a termination.
 		outage := s.instanceHistory[strings.LastIndexAny(s.instanceHistory, "w1p?")+1:]
@@ -130,20 +130,20 @@ func TestInstanceIsTerminatedOnlyIfBrokenForTheWholeGracePeriod(t *testing.T) {
 
 func TestRolloutHaltsOnceAndRollsBackOnce(t *testing.T) {
 	started := newScenario("7", 0)
-	started.tags[topology.TagRolledFrom] = groupstatus.WayBack{At: now, Version: "6"}.String()
-	advised := checkAllSequences(t, started, 5, func(s scenario, n input.ControlPlaneGroup, a action.Advice) []rule {
+	started.tags[topology.TagRolledFrom] = groupstatus.RollbackPoint{At: now, Version: "6"}.String()
+	advised := checkAllSequences(t, started, 5, func(s scenario, n input.ControlPlaneGroup, a action.Remediation) []rule {
 		last := s.instanceHistory[len(s.instanceHistory)-1]
 		failing, unverified := last == 'x' || last == 'p', s.halts == 0 && !strings.Contains(s.history, "w")
 		halt := groupstatus.Halt{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6"}
 		return []rule{
 			{"a template that never worked halts as soon as its time is over and two witnesses agree", (a.Verb == action.VerbHalt) != (unverified && failing && len(s.history) > 1)},
-			{"no instance is ended while its template is on trial", a.Verb == action.VerbTerminate && unverified},
+			{"no instance is ended while its template is unproven", a.Verb == action.VerbTerminate && unverified},
 			{"the halt records the instance, the bad version and the good one", s.halts > 0 && n.Marks.Halt != halt},
 			{"the group steps back right after the halt, whatever is observed", (a.Verb == action.VerbRollBackGroup) != (s.halts > 0 && s.pinned == "7")},
 			{"then the instance of the bad version is ended if two witnesses agree, and no other",
 				s.pinned == "6" && (a.Verb == action.VerbTerminate) != (s.instance.Version == "7" && (failing || last == 'z'))},
 			{"a halt is always reported, and never forgotten", s.halts > 0 && (!a.Reason.IsSet() || a.Verb == action.VerbClearMarks)},
-			{"a template that worked once leaves no way back", s.halts == 0 && strings.Contains(s.history[:len(s.history)-1], "w") && n.Marks.RolledFrom.IsSet()},
+			{"a template that worked once leaves no rollback point", s.halts == 0 && strings.Contains(s.history[:len(s.history)-1], "w") && n.Marks.RolledFrom.IsSet()},
 		}
 	})
 	wantAllAdvised(t, advised, action.VerbHalt, action.VerbRollBackGroup, action.VerbTerminate, action.VerbClearMarks)

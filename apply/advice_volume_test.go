@@ -56,12 +56,12 @@ func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 				case waited >= 5*time.Minute:
 					want = action.VerbWait
 				}
-				a := apply.Advise(n)
+				a := apply.Remediate(n)
 				if a.Verb != want || want != "" && (a.Volume != "vol-2" || a.Instance != "i-old" || !a.AttachedAt.Equal(h.attached)) {
 					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, shutDown, launched, a, want)
 				}
 				n.Volumes[2].InstanceTerminating = true
-				if a := apply.Advise(n); !a.IsEmpty() && !a.Reason.Is(condition.PredecessorHasVolumes) {
+				if a := apply.Remediate(n); !a.IsEmpty() && !a.Reason.Is(condition.PredecessorHasVolumes) {
 					t.Fatalf("%+v: got %q while the group is still terminating the instance, want no action", h, a.Verb)
 				}
 			}

@@ -68,7 +68,7 @@ func oneShort(w *input.WorkerGroup) { w.Desired++; w.Needed++ }
 
 func unverifiedTemplate(w *input.WorkerGroup) {
 	w.Marks.IsRolling = !w.Marks.IsHalted
-	w.Marks.RolledFrom, w.Marks.TagKeys = groupstatus.WayBack{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
+	w.Marks.RolledFrom, w.Marks.TagKeys = groupstatus.RollbackPoint{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
 }
 
 func rolloutHalted(w *input.WorkerGroup) {
@@ -128,7 +128,7 @@ func TestWorkersNextAction(t *testing.T) {
 		{"one ready instance proves the template", workerGroup(of{overdue, working}, unverifiedTemplate), action.VerbClearMarks, "", ""},
 		{"a group of size zero has nothing to prove", workerGroup(nil, unverifiedTemplate), action.VerbClearMarks, "", ""},
 		{"a group that waits for its first instance has", workerGroup(nil, oneShort, unverifiedTemplate), "", "", ""},
-		{"the way back stays while the pin is about to move", workerGroup(of{working}, unverifiedTemplate, rolledBack, rolling), "", "", ""},
+		{"the rollback point stays while the pin is about to move", workerGroup(of{working}, unverifiedTemplate, rolledBack, rolling), "", "", ""},
 		{"a template that does not launch gets time", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(14*time.Minute)), action.VerbWait, "", condition.GroupCannotLaunch},
 		{"then it halts the roll too", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(16*time.Minute)), action.VerbHalt, "", condition.RollHalts},
 
@@ -141,7 +141,7 @@ func TestWorkersNextAction(t *testing.T) {
 		{"without a good version it stays", workerGroup(of{overdue}, rolloutHalted, func(w *input.WorkerGroup) { w.Marks.Halt.LastGoodVersion = "" }), action.VerbWait, "", condition.RollHalted},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if a := apply.Advise(c.facts); a.Verb != c.verb || a.Instance != c.instance || a.Reason.MessageID != c.code {
+			if a := apply.Remediate(c.facts); a.Verb != c.verb || a.Instance != c.instance || a.Reason.MessageID != c.code {
 				t.Errorf("NextAction() = %q %q with %s (%s), want %q %q with %s", a.Verb, a.Instance, a.Reason.MessageID, a.Reason, c.verb, c.instance, c.code)
 			}
 		})
@@ -159,13 +159,13 @@ func subsets[T any](items ...T) [][]T {
 	return all
 }
 
-// A rule is an invariant of the design, and whether an advice violates it.
+// A rule is an invariant of the design, and whether an remediation violates it.
 type rule struct {
 	description string
 	violated    bool
 }
 
-func wantNoViolations(t *testing.T, facts any, a action.Advice, rules []rule) {
+func wantNoViolations(t *testing.T, facts any, a action.Remediation, rules []rule) {
 	for _, r := range rules {
 		if r.violated {
 			t.Fatalf("violated: %s\nadvice: %s %s (%s)\nfacts: %+v", r.description, a.Verb, a.Instance, a.Reason, facts)
@@ -183,7 +183,7 @@ func wantAllAdvised(t *testing.T, advised map[action.Verb]bool, verbs ...action.
 }
 
 // workerRules restates the rules for workers as unordered invariants, as an independent check of NextAction.
-func workerRules(w input.WorkerGroup, a action.Advice) []rule {
+func workerRules(w input.WorkerGroup, a action.Remediation) []rule {
 	var target health.Worker
 	var proven, isBooting bool
 	for _, m := range w.Instances {
@@ -195,7 +195,7 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 			isBooting = isBooting || m.Launched.Equal(booting.Launched)
 		}
 	}
-	halted, trial := w.Marks.IsHalted, w.Marks.RolledFrom.IsSet() && w.Version == "7"
+	halted, unproven := w.Marks.IsHalted, w.Marks.RolledFrom.IsSet() && w.Version == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == action.VerbTerminate && target.Joined},
 		{"no instance is terminated on one word", a.Verb == action.VerbTerminate && len(target.HealthChecks) < 2},
@@ -203,11 +203,11 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 		{"only an instance of the group is terminated", a.Verb == action.VerbTerminate && (target.ID == "" || target.Detached || target.Leaving)},
 		{"none is terminated while one boots", a.Verb == action.VerbTerminate && isBooting},
 		{"at most three are terminated in a row", a.Verb == action.VerbTerminate && w.Marks.Terminated.Count == 3},
-		{"a canary is not replaced by another", a.Verb == action.VerbTerminate && trial && !proven},
+		{"a canary is not replaced by another", a.Verb == action.VerbTerminate && unproven && !proven},
 		{"no instance is blamed while the control plane is down", a.Instance != "" && !w.ControlPlaneHealthy},
-		{"only a template on trial halts a roll", a.Verb == action.VerbHalt && !trial},
+		{"only an unproven template halts a roll", a.Verb == action.VerbHalt && !unproven},
 		{"a template with a ready instance halts no roll", a.Verb == action.VerbHalt && proven},
-		{"the way back stays until the template is proven", a.Verb == action.VerbClearMarks && trial && !proven},
+		{"the rollback point stays until the template is proven", a.Verb == action.VerbClearMarks && unproven && !proven},
 		{"a halt is reported until it ends", halted && !a.Reason.IsSet()},
 		{"the template goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && w.Version == "7")},
 		{"instances go back only after a halt", a.Verb == action.VerbRollBackInstances && !halted},
@@ -221,7 +221,7 @@ func TestWorkerAdviceSatisfiesAllInvariants(t *testing.T) {
 		for _, first := range kinds {
 			for _, second := range kinds {
 				w := workerGroup([]health.Worker{first, second}, changes...)
-				a := apply.Advise(w)
+				a := apply.Remediate(w)
 				advised[a.Verb] = true
 				wantNoViolations(t, w, a, workerRules(w, a))
 			}

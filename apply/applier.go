@@ -113,11 +113,11 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	return e.concludeBackstops(ctx, report)
 }
 
-// GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
+// CleanUp resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
 // rollout does.
-func (a *Applier) GiveBack(ctx context.Context, in Input) error {
+func (a *Applier) CleanUp(ctx context.Context, in Input) error {
 	e := newExecutor(a.cfg, nil, in)
-	return e.remover.GiveBack(awscall.WithoutPermit(ctx))
+	return e.remover.CleanUp(awscall.WithoutPermit(ctx))
 }
 
 // MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], which records that Quorate has fully applied

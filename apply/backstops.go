@@ -69,7 +69,7 @@ func (e *executor) isAtLimit(report Report) bool {
 
 	// A group that has been rolled is no longer in the plan, but its last node may still fail.
 	for group := range e.in.Facts.Marks {
-		if e.in.HasUnfinishedRollout(group) && !e.in.IsSetAside(group) {
+		if e.in.HasUnfinishedRollout(group) && !e.in.IsSkipped(group) {
 			return false
 		}
 	}

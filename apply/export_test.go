@@ -5,10 +5,10 @@ import (
 	"github.com/quorate/quorate/apply/input"
 )
 
-// Advise returns the next halt, rollback or repair of a group.
-func Advise[G input.ControlPlaneGroup | input.WorkerGroup](group G) action.Advice {
+// Remediate returns the next halt, rollback or repair of a group.
+func Remediate[G input.ControlPlaneGroup | input.WorkerGroup](group G) action.Remediation {
 	if workers, ok := any(group).(input.WorkerGroup); ok {
-		return adviseWorkers(workers, false)
+		return remediateWorkers(workers, false)
 	}
-	return adviseControlPlane(any(group).(input.ControlPlaneGroup))
+	return remediateControlPlane(any(group).(input.ControlPlaneGroup))
 }

@@ -97,14 +97,14 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) error {
 	}
 
 	isBusy := func(instance topology.Instance) bool {
-		if !blocked && p.in.Fates[instance.ID] != groupstatus.Keep {
+		if !blocked && p.in.Dispositions[instance.ID] != groupstatus.Keep {
 			return true
 		}
 		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == instance.Group })
 	}
 	stalled := blocked || report.Halted() || p.in.Limits.Stalled
 	workersErr := p.remover.ReleaseNodes(ctx, stalled, isBusy)
-	return errors.Join(controlPlaneErr, workersErr, p.settleGroups(ctx, stalled))
+	return errors.Join(controlPlaneErr, workersErr, p.cleanUpGroups(ctx, stalled))
 }
 
 // isRolloutBlocked reports whether the first step that removes nodes cannot run, and that may last for hours: a step has failed or
@@ -113,7 +113,7 @@ func (e *executor) isRolloutBlocked(report Report) bool {
 	index := slices.IndexFunc(report.Outcomes, func(out Outcome) bool {
 		change := e.in.Plan.Change(out.Ref)
 		removesNodes := out.Effect == diff.Roll || change.Member != nil || len(change.Old) > 0
-		return removesNodes && !e.in.IsSetAside(out.Ref)
+		return removesNodes && !e.in.IsSkipped(out.Ref)
 	})
 	if index < 0 {
 		return false

@@ -170,7 +170,7 @@ func TestListHalts(t *testing.T) {
 	stuck := condition.Of(condition.EtcdLeaderStuck).WithSince(noon)
 	starting := condition.Of(condition.HealthPending, "why", "web starts")
 	haltTag := topology.Tags{topology.TagHalted: groupstatus.Halt{At: noon}.String()}
-	rollback := action.Advice{Verb: action.VerbRollBackGroup, Reason: condition.Of(condition.GroupStepsBack)}.For(groupIn("a"))
+	rollback := action.Remediation{Verb: action.VerbRollBackGroup, Reason: condition.Of(condition.GroupStepsBack)}.For(groupIn("a"))
 
 	waitFor := func(letter string, why condition.Condition) Outcome {
 		return Outcome{Ref: groupIn(letter), State: Waiting, Reason: why}
@@ -212,12 +212,12 @@ func TestListHalts(t *testing.T) {
 		},
 		"a rollback gets the remedy of its halt": {
 			tags:   haltTag,
-			report: Report{Repairs: []Repair{{Advice: rollback}}},
+			report: Report{Repairs: []Repair{{Remediation: rollback}}},
 			want:   []string{"master-a RollHalted"},
 		},
 		"the repair of another group does not explain it": {
 			tags:   haltTag,
-			report: Report{Repairs: []Repair{{Advice: rollback.For(groupIn("b"))}}},
+			report: Report{Repairs: []Repair{{Remediation: rollback.For(groupIn("b"))}}},
 			want:   []string{"master-a RollStillHalted"},
 		},
 		"a halt holds while kops has deleted its tag": {

@@ -16,8 +16,8 @@ type Halt struct {
 	Reason condition.Condition
 	// Group is zero if the halt concerns the whole cluster.
 	Group topology.Ref
-	// IsSettled is set if there is nothing to watch for, so that the next reconcile can wait for a commit or a drift check.
-	IsSettled bool
+	// IsFinal is set if there is nothing to watch for, so that the next reconcile can wait for a commit or a drift check.
+	IsFinal bool
 }
 
 // Halted reports whether a rollout, or a removal of nodes, has failed and stopped.
@@ -28,8 +28,8 @@ func (r Report) Halted() bool { return len(r.Halts) > 0 }
 func ListHalts(in input.Cluster, state *rollout.State, report Report) (halts []Halt) {
 	for _, group := range in.ListHalted() {
 		status := in.Statuses[group]
-		mayYetRollBack := !status.LostAt.IsZero() && status.Trial.IsProving()
-		halts = append(halts, Halt{Reason: explainHalt(in, group, report.Repairs), Group: group, IsSettled: !mayYetRollBack})
+		mayYetRollBack := !status.LostAt.IsZero() && status.BootCanary.IsProving()
+		halts = append(halts, Halt{Reason: explainHalt(in, group, report.Repairs), Group: group, IsFinal: !mayYetRollBack})
 	}
 
 	// While a pause or a window holds the plan, no step gets as far as a regression.
@@ -47,7 +47,7 @@ func ListHalts(in input.Cluster, state *rollout.State, report Report) (halts []H
 			continue
 		}
 
-		halt := Halt{Reason: wait, IsSettled: wait.Is(condition.RemovalHalted)}
+		halt := Halt{Reason: wait, IsFinal: wait.Is(condition.RemovalHalted)}
 		if i := slices.IndexFunc(report.Outcomes, func(out Outcome) bool { return out.Ref.String() == wait.About }); i >= 0 {
 			halt.Group = report.Outcomes[i].Ref
 		}
@@ -64,16 +64,16 @@ func explainHalt(in input.Cluster, group topology.Ref, repairs []Repair) conditi
 		return halt
 	}
 
-	story := repairs[i].Reason
-	if story.Is(condition.RollHalted, condition.WorkloadHalted) {
-		return story
+	cause := repairs[i].Reason
+	if cause.Is(condition.RollHalted, condition.WorkloadHalted) {
+		return cause
 	}
 
 	return condition.Of(condition.RollHalted,
-		"story", story,
-		"state", "", // the story already says what happens to the group
+		"story", cause,
+		"state", "", // the cause already says what happens to the group
 		"confirm", halt.Args["confirm"],
-	).WithSubject(group).WithSince(story.Since)
+	).WithSubject(group).WithSince(cause.Since)
 }
 
 // listFailures returns the reason of each step and repair that has failed.

@@ -87,17 +87,17 @@ func (m *maintenanceRun) runTasks(ctx context.Context, name string, done etcd.Pr
 			return task.Reason
 		}
 
-		done.Obstacle = m.checkAllowed(ctx, task.Phase)
-		if !done.Obstacle.IsSet() && task.Member != "" && m.current.IsStale() { // the quorum gate needs a fresh answer
-			done.Obstacle = m.refresh(ctx)
+		done.Blocker = m.checkAllowed(ctx, task.Phase)
+		if !done.Blocker.IsSet() && task.Member != "" && m.current.IsStale() { // the quorum gate needs a fresh answer
+			done.Blocker = m.refresh(ctx)
 			continue
 		}
 
 		done.Tried = append(done.Tried, task)
-		if !done.Obstacle.IsSet() {
+		if !done.Blocker.IsSet() {
 			failure := m.runTask(ctx, name, task)
 			unobserved := m.refresh(ctx)
-			done.Obstacle = condition.First(failure, unobserved)
+			done.Blocker = condition.First(failure, unobserved)
 		}
 	}
 }

@@ -115,7 +115,7 @@ func (w *quotaWorld) maintain(t *testing.T, version string, policy etcd.Maintena
 
 func TestMaintenance(t *testing.T) {
 	on, off := etcd.MaintenancePolicy{Threshold: 50}, etcd.MaintenancePolicy{}
-	frozen := etcd.MaintenancePolicy{Threshold: 50, Hold: condition.Of(condition.EnvironmentFrozen)}
+	frozen := etcd.MaintenancePolicy{Threshold: 50, Blocker: condition.Of(condition.EnvironmentFrozen)}
 	alarm := func(w *quotaWorld, _ *run) { w.alarm = true }
 	paused := func(_ *quotaWorld, r *run) {
 		r.cfg.CheckPause = func(context.Context) error { return condition.Wait(condition.Of(condition.Paused)) }
@@ -146,7 +146,7 @@ func TestMaintenance(t *testing.T) {
 			w.afterDefrag = func(string) error { return errors.New("no space left on device") }
 		}}, "b", condition.EtcdMaintenanceFailed},
 		"during a rollout": {60, 10, 0, on, []change{func(_ *quotaWorld, r *run) {
-			r.Facts.Marks[groupIn("nodes")] = groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: groupstatus.WayBack{At: noon, Version: "1"}.String()})
+			r.Facts.Marks[groupIn("nodes")] = groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: groupstatus.RollbackPoint{At: noon, Version: "1"}.String()})
 		}}, "", condition.EtcdDefragWaits},
 
 		"NOSPACE, whatever the policy and the pause":  {100, 10, 90, frozen, []change{alarm, paused}, "compact b c a disarm", condition.EtcdDisarmed},

@@ -34,19 +34,19 @@ func (p *planRun) replaceMembers(ctx context.Context, replacement diff.MemberRep
 	}
 
 	// A replacement is admitted once, before its node is taken out of service.
-	hold := condition.First(p.blocked, p.in.FindLostImage(replacement.From))
-	if !hold.IsSet() && current.Node(group).Leaving.IsZero() {
+	blocker := condition.First(p.blocked, p.in.FindLostImage(replacement.From))
+	if !blocker.IsSet() && current.Node(group).Leaving.IsZero() {
 		err := p.execute(ctx, memberReplacement, etcd.AdmitReplacement(p.in.Plan, current, group), out)
 		if err != nil && !condition.IsWait(err) {
 			return err
 		}
-		hold = condition.WaitReason(err)
+		blocker = condition.WaitReason(err)
 	}
 
 	removeMembers := func(ctx context.Context, removal node.Removal) error {
 		return p.removeMembers(ctx, replacement, removal, out)
 	}
-	result, removeErr := nodes.Remove(ctx, current, replacement.From, hold, removeMembers)
+	result, removeErr := nodes.Remove(ctx, current, replacement.From, blocker, removeMembers)
 	out.Verdict = result.Verdict
 	out.Acted = result.Acted
 

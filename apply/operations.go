@@ -31,7 +31,7 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 		}
 		report.Repairs = append(report.Repairs, e.releasePins(ctx)...)
 	}
-	return report.withHold(e.in)
+	return report.withBlocker(e.in)
 }
 
 // saveRecords saves the baseline before anything changes. If that fails, the state and the end of the reconcile report it.
@@ -106,8 +106,8 @@ func (in Input) NeedsRollout() bool {
 	return in.Kubernetes.Nodes.HasAccess || !in.HasControlPlane()
 }
 
-// withHold adds to the report why the plan was not applied.
-func (r Report) withHold(in Input) Report {
+// withBlocker adds to the report why the plan was not applied.
+func (r Report) withBlocker(in Input) Report {
 	if in.HasUsablePlan() {
 		if !in.Proposed.Plan.Empty() && !in.Restore.InProgress() {
 			r.Paused = in.Paused

@@ -46,7 +46,7 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 	}
 
 	turn := ask(p.recorder, func(s *rollout.State) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, s, step) })
-	err := p.takeTurn(ctx, step, turn, out)
+	err := p.applyStep(ctx, step, turn, out)
 	if err == nil {
 		return nil
 	}
@@ -94,8 +94,8 @@ func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool,
 	return true, nil
 }
 
-// takeTurn gives a step to the operation that decides it.
-func (p *planRun) takeTurn(ctx context.Context, step order.Step, turn rollout.Turn, out *Outcome) error {
+// applyStep gives a step to the operation that decides it.
+func (p *planRun) applyStep(ctx context.Context, step order.Step, turn rollout.Turn, out *Outcome) error {
 	change := step.Change
 	switch {
 	case turn.Scope == rollout.ScopeNone:
@@ -145,7 +145,7 @@ func (p *planRun) replaceControlPlaneNode(ctx context.Context, current health.Co
 	out.Verdict = result.Verdict
 	out.Acted = result.Acted
 
-	if cause := rollout.AwaitEmptyGroups(p.in.Cluster); cause.IsSet() && condition.IsWait(err) && !result.Acted {
+	if cause := rollout.CheckEmptyGroups(p.in.Cluster); cause.IsSet() && condition.IsWait(err) && !result.Acted {
 		return condition.Wait(cause)
 	}
 	return err

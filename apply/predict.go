@@ -24,25 +24,25 @@ func PredictRepairs(in Input) (all []Repair) {
 	}
 
 	state := cmp.Or(in.Rollout, rollout.Untracked(condition.Condition{}))
-	add := func(group input.Group, advice action.Advice) {
+	add := func(group input.Group, remediation action.Remediation) {
 		if group.Err != nil {
-			advice.Reason = advice.Reason.Suffix(": " + ReasonOf(group.Err).String())
+			remediation.Reason = remediation.Reason.Suffix(": " + ReasonOf(group.Err).String())
 		}
-		if advice.Verb == action.VerbRecordUnhealthy { // the start of a problem is unknown until it is recorded
-			advice.Reason = advice.Reason.WithPeriod(time.Time{}, time.Time{})
+		if remediation.Verb == action.VerbRecordUnhealthy { // the start of a problem is unknown until it is recorded
+			remediation.Reason = remediation.Reason.WithPeriod(time.Time{}, time.Time{})
 		}
-		if !isSilent(advice) {
-			all = append(all, Repair{Advice: advice})
+		if !isSilent(remediation) {
+			all = append(all, Repair{Remediation: remediation})
 		}
 	}
 
 	all = reportDeadNodes(in.Cluster)
 	for _, group := range in.ControlPlaneGroups() {
 		const isTerminatingAnother = false
-		add(group.Group, repair.ApplyGate(*in.Health, adviseControlPlane(group), isTerminatingAnother))
+		add(group.Group, repair.ApplyGate(*in.Health, remediateControlPlane(group), isTerminatingAnother))
 	}
 	for _, group := range in.WorkerGroups() {
-		add(group.Group, adviseWorkers(group, in.Admit(admission.Repair, group.Ref).IsSet()))
+		add(group.Group, remediateWorkers(group, in.Admit(admission.Repair, group.Ref).IsSet()))
 	}
 
 	if state.IsTracking() && len(all) == 0 && in.Health.Ready() {

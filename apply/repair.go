@@ -26,8 +26,8 @@ func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 		unmark := action.Unmark{Group: group.Name, Keys: []string{topology.TagHalted}}
 		if err := e.do(ctx, unmark, &Outcome{}); err != nil {
 			repairs = append(repairs, Repair{
-				Advice: action.Advice{Verb: action.VerbClearMarks, Group: group, Reason: ReasonOf(err)},
-				Err:    err,
+				Remediation: action.Remediation{Verb: action.VerbClearMarks, Group: group, Reason: ReasonOf(err)},
+				Err:         err,
 			})
 		}
 	}
@@ -43,7 +43,7 @@ func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 		}
 
 		reason := condition.Of(condition.BootFilesRestored, "group", group.Ref()).WithSubject(group.Ref())
-		done := Repair{Advice: action.Advice{Verb: action.VerbRestore, Group: group.Ref(), Reason: reason}, Acted: acted}
+		done := Repair{Remediation: action.Remediation{Verb: action.VerbRestore, Group: group.Ref(), Reason: reason}, Acted: acted}
 		repairs = append(repairs, done.withError(err))
 	}
 
@@ -62,8 +62,8 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 
 	for _, group := range in.WorkerGroups() {
 		group.Group = e.withAnswer(group.Group)
-		advice := e.requireImage(ctx, group.Group, adviseWorkers(group, in.Admit(admission.Repair, group.Ref).IsSet()))
-		done := e.followAdvice(ctx, group.Group, advice)
+		remediation := e.requireImage(ctx, group.Group, remediateWorkers(group, in.Admit(admission.Repair, group.Ref).IsSet()))
+		done := e.runRemediation(ctx, group.Group, remediation)
 		result.add(group.Group, done)
 	}
 
@@ -73,26 +73,26 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 	return result
 }
 
-// repairControlPlane follows the advice for each control-plane group. It terminates at most one node.
+// repairControlPlane follows the remediation for each control-plane group. It terminates at most one node.
 func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (result repairResult) {
 	for _, group := range in.ControlPlaneGroups() {
 		group.Group = e.withAnswer(group.Group)
-		advice := e.requireImage(ctx, group.Group, adviseControlPlane(group))
-		advice = repair.ApplyGate(*in.Health, advice, result.isTerminating)
-		if advice.Broken {
+		remediation := e.requireImage(ctx, group.Group, remediateControlPlane(group))
+		remediation = repair.ApplyGate(*in.Health, remediation, result.isTerminating)
+		if remediation.Broken {
 			result.broken = append(result.broken, group.Ref)
 		}
-		if !advice.Broken || result.isTerminating {
-			done := e.followAdvice(ctx, group.Group, advice)
+		if !remediation.Broken || result.isTerminating {
+			done := e.runRemediation(ctx, group.Group, remediation)
 			result.add(group.Group, done)
 			continue
 		}
 
-		done := e.replaceBrokenNode(ctx, in, group.Group, advice)
+		done := e.replaceBrokenNode(ctx, in, group.Group, remediation)
 		result.add(group.Group, done)
-		if advice.Verb == action.VerbTerminate {
+		if remediation.Verb == action.VerbTerminate {
 			result.isTerminating = true
-			result.blocked = condition.First(result.blocked, advice.Reason.Prefix(group.Ref.String()+": "))
+			result.blocked = condition.First(result.blocked, remediation.Reason.Prefix(group.Ref.String()+": "))
 		}
 	}
 
@@ -104,39 +104,39 @@ func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (re
 }
 
 // replaceBrokenNode also runs while the gate is closed: it then takes snapshots, or returns the node to service.
-func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, group input.Group, advice action.Advice) Repair {
-	e.logDecision("repair", group.Ref, string(advice.Verb), advice.Reason)
+func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, group input.Group, remediation action.Remediation) Repair {
+	e.logDecision("repair", group.Ref, string(remediation.Verb), remediation.Reason)
 
-	record := repair.RecordTermination(group, advice.Instance)
-	result, err := e.controlPlane(ctx, in, nil).ReplaceBroken(ctx, *in.Health, group, advice.Instance, record)
+	record := repair.RecordTermination(group, remediation.Instance)
+	result, err := e.controlPlane(ctx, in, nil).ReplaceBroken(ctx, *in.Health, group, remediation.Instance, record)
 	if result.Acted {
 		e.gate.MarkChanged()
 	}
 
-	done := Repair{Advice: advice, Acted: result.Acted}
-	if condition.IsWait(err) && (advice.Verb == action.VerbWait || result.Terminated) {
-		return done // the advice already explains the wait
+	done := Repair{Remediation: remediation, Acted: result.Acted}
+	if condition.IsWait(err) && (remediation.Verb == action.VerbWait || result.Terminated) {
+		return done // the remediation already explains the wait
 	}
 	return done.withError(err)
 }
 
-// followAdvice carries out any remediation, except the termination of a control-plane instance. Detaching a volume from a dead
+// runRemediation carries out any remediation, except the termination of a control-plane instance. Detaching a volume from a dead
 // instance and rolling a launch template back affect no running instance, so they need no quorum check.
-func (e *executor) followAdvice(ctx context.Context, group input.Group, advice action.Advice) Repair {
-	e.logDecision("repair", group.Ref, string(advice.Verb), advice.Reason)
+func (e *executor) runRemediation(ctx context.Context, group input.Group, remediation action.Remediation) Repair {
+	e.logDecision("repair", group.Ref, string(remediation.Verb), remediation.Reason)
 
 	var out Outcome
 	err := group.Err
-	switch advice.Verb {
+	switch remediation.Verb {
 	case action.VerbRecordUnhealthy:
-		mark := groupstatus.Sighting{At: group.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
+		mark := groupstatus.UnhealthyInstance{At: group.Now, Instance: remediation.Instance, Inconclusive: remediation.Inconclusive}
 		err = e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagUnhealthy, Value: mark}, &out)
 	case action.VerbClearMarks:
 		err = e.do(ctx, action.Unmark{Group: group.Ref.Name, Keys: repair.ListObsoleteMarks(group)}, &out)
 	case action.VerbDetach, action.VerbForceDetach:
-		err = e.detachVolume(e.withPermits(ctx, disruption.Recovery, disruption.Repair), advice, &out)
+		err = e.detachVolume(e.withPermits(ctx, disruption.Recovery, disruption.Repair), remediation, &out)
 	case action.VerbHalt:
-		err = e.haltRollout(ctx, group, advice, &out)
+		err = e.haltRollout(ctx, group, remediation, &out)
 	case action.VerbResume:
 		err = e.do(ctx, action.Unmark{Group: group.Ref.Name, Keys: []string{topology.TagHalted}}, &out)
 	case action.VerbRollBackGroup:
@@ -144,27 +144,27 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 	case action.VerbAbandonRollback:
 		err = e.abandonRollback(ctx, group, &out)
 	case action.VerbRollBackInstances:
-		err = e.removeWorkers(ctx, action.RemoveWorkers{Group: group.Want, Reason: action.ForRollback, Instances: advice.Workers}, &out)
+		err = e.removeWorkers(ctx, action.RemoveWorkers{Group: group.Want, Reason: action.ForRollback, Instances: remediation.Workers}, &out)
 	case action.VerbTerminate:
-		err = e.removeWorkers(ctx, repair.RemoveWorker(group, advice.Instance), &out)
+		err = e.removeWorkers(ctx, repair.RemoveWorker(group, remediation.Instance), &out)
 		if condition.WaitReason(err).Is(condition.InstanceReplaced) {
 			err = nil // the repair itself reports the replacement
 		}
 	case action.VerbWait, action.VerbRestore:
 		// These are only reported.
 	}
-	return Repair{Advice: advice, Version: group.Version, Acted: out.Acted}.withError(err)
+	return Repair{Remediation: remediation, Version: group.Version, Acted: out.Acted}.withError(err)
 }
 
 // detachVolume asks EC2 again first, because a running instance may still write to the volume.
-func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *Outcome) error {
-	state, _, err := e.reader.DescribeState(ctx, advice.Instance)
+func (e *executor) detachVolume(ctx context.Context, remediation action.Remediation, out *Outcome) error {
+	state, _, err := e.reader.DescribeState(ctx, remediation.Instance)
 	if err != nil {
 		return fmt.Errorf("check that the instance has stopped: %w", err)
 	}
 
-	force := advice.Verb == action.VerbForceDetach
-	volume := actual.EtcdVolume{InstanceState: state, AttachedAt: advice.AttachedAt}
+	force := remediation.Verb == action.VerbForceDetach
+	volume := actual.EtcdVolume{InstanceState: state, AttachedAt: remediation.AttachedAt}
 	canDetach := volume.CanDetach
 	if force {
 		canDetach = volume.CanForceDetach
@@ -172,24 +172,24 @@ func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *
 	if !canDetach(e.cfg.Now()) {
 		return condition.Wait(condition.Of(condition.VolumeKept, "state", state))
 	}
-	return e.do(ctx, action.DetachVolume{Volume: advice.Volume, Instance: advice.Instance, Force: force}, out)
+	return e.do(ctx, action.DetachVolume{Volume: remediation.Volume, Instance: remediation.Instance, Force: force}, out)
 }
 
-func (e *executor) haltRollout(ctx context.Context, group input.Group, advice action.Advice, out *Outcome) error {
+func (e *executor) haltRollout(ctx context.Context, group input.Group, remediation action.Remediation, out *Outcome) error {
 	if group.Refusal != "" {
 		// The halt matters more than its explanation.
 		_ = e.recorder.Update(ctx, func(s *rollout.State) { s.Record.RecordRefusal(group.Ref, group.Refusal) })
 	}
 
-	mark := e.in.Rollout.Record.HaltMark(e.in.Cluster, group, advice.Instance)
-	mark.KeepsNodes = advice.KeepsNodes
+	mark := e.in.Rollout.Record.HaltMark(e.in.Cluster, group, remediation.Instance)
+	mark.KeepsNodes = remediation.KeepsNodes
 	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
 }
 
 // withoutPlan returns an input in which no instance is about to be rolled.
 func withoutPlan(in input.Cluster) input.Cluster {
 	in.Plan = diff.Plan{}
-	in.Fates = nil
+	in.Dispositions = nil
 	return in
 }
 
@@ -216,7 +216,7 @@ func reportDeadNodes(in input.Cluster) (waits []Repair) {
 	}
 
 	for _, dead := range all {
-		if why := dead.Wait(); why.IsSet() {
+		if why := dead.CheckConfirmed(); why.IsSet() {
 			waits = append(waits, newWait(why))
 		}
 	}

@@ -241,7 +241,7 @@ func TestWaitsAndExpiredPermitsDoNotFailARepair(t *testing.T) {
 		"DetachVolume":     {&awscall.ExpiredPermitError{Operation: "DetachVolume"}, nil},
 		"access denied":    {errRefused, errRefused},
 	} {
-		got := Repair{Advice: action.Advice{Reason: reasonWithText("b is down")}}.withError(c.err)
+		got := Repair{Remediation: action.Remediation{Reason: reasonWithText("b is down")}}.withError(c.err)
 		if text := got.Reason.String(); !errors.Is(got.Err, c.want) || !strings.Contains(text, "b is down") || !strings.Contains(text, wantText) {
 			t.Errorf("withError(%q): error %v, reason %q; want both texts in the reason, and an error only for errRefused", c.err, got.Err, text)
 		}
@@ -285,7 +285,7 @@ func TestInstanceStateIsRecheckedBeforeDetachingAVolume(t *testing.T) {
 	} {
 		s := newScenario(t, "1")
 		s.oldInstanceState = c.state
-		err := s.nextRun().start().detachVolume(t.Context(), action.Advice{Verb: c.verb, Volume: "vol-1", Instance: "i-1"}, &Outcome{})
+		err := s.nextRun().start().detachVolume(t.Context(), action.Remediation{Verb: c.verb, Volume: "vol-1", Instance: "i-1"}, &Outcome{})
 		if len(s.detached) != c.want || (err == nil) != (c.want == 1) {
 			t.Errorf("%s from an instance that is %s: detached %d times, want %d (%v)", c.verb, c.state, len(s.detached), c.want, err)
 		}

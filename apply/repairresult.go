@@ -12,7 +12,7 @@ import (
 
 // A Repair is a problem of a group, and what this run did about it.
 type Repair struct {
-	action.Advice
+	action.Remediation
 	// Version is the launch template version that the group had, if the repair is a remediation of that group.
 	Version string
 	// Acted reports that something was changed.
@@ -50,7 +50,7 @@ func (done Repair) withError(err error) Repair {
 
 // newWait returns a repair that only reports a condition.
 func newWait(reason condition.Condition) Repair {
-	return Repair{Advice: action.Advice{Verb: action.VerbWait, Reason: reason}}
+	return Repair{Remediation: action.Remediation{Verb: action.VerbWait, Reason: reason}}
 }
 
 // failedRelease returns the repair that reports a failure to return a node to service.
@@ -73,12 +73,12 @@ func (r *repairResult) add(g input.Group, done Repair) {
 		r.blocked = condition.First(r.blocked, done.Reason)
 	}
 
-	if done.Err != nil || !isSilent(done.Advice) {
+	if done.Err != nil || !isSilent(done.Remediation) {
 		r.repairs = append(r.repairs, done)
 	}
 }
 
-// isSilent reports whether the advice is nothing to tell an operator about.
-func isSilent(advice action.Advice) bool {
-	return advice.IsEmpty() || (advice.Verb == action.VerbClearMarks && !advice.Reason.IsSet())
+// isSilent reports whether the remediation is nothing to tell an operator about.
+func isSilent(remediation action.Remediation) bool {
+	return remediation.IsEmpty() || (remediation.Verb == action.VerbClearMarks && !remediation.Reason.IsSet())
 }

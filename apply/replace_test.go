@@ -88,7 +88,7 @@ func TestNextZoneWaitsUntilThePreviousZoneIsFullyReady(t *testing.T) {
 			if err := s.runMinutes(10); !strings.Contains(condition.WaitReason(err).String(), "1a") {
 				t.Errorf("reconcile returned %v, want a wait for zone 1a", err)
 			}
-			if err := condition.WaitIdle(s.status(s.nextRun()).AwaitReady()); !condition.WaitReason(err).Is(condition.WorkersFollow) {
+			if err := condition.WaitIdle(s.status(s.nextRun()).CheckReady()); !condition.WaitReason(err).Is(condition.WorkersFollow) {
 				t.Errorf("CheckWorkersMayRoll() = %v, want a wait with WorkersFollow", err)
 			}
 			s.wantTerminated("i-1a")
@@ -96,7 +96,7 @@ func TestNextZoneWaitsUntilThePreviousZoneIsFullyReady(t *testing.T) {
 
 			s.faults = faults{}
 			s.runUntil(s.convergedTo("2"))
-			if err := condition.WaitIdle(s.status(s.nextRun()).AwaitReady()); err != nil {
+			if err := condition.WaitIdle(s.status(s.nextRun()).CheckReady()); err != nil {
 				t.Errorf("CheckWorkersMayRoll() = %v after the rollout, want nil", err)
 			}
 		})

@@ -133,10 +133,10 @@ func (r Report) Reason() string { return r.MainCondition().String() }
 // IsHaltedForAuthor reports whether a rollout has halted and only an author can resume it: Quorate has done all that it can for the
 // halted groups.
 func (r Report) IsHaltedForAuthor() bool {
-	// A regression is settled once the work has nothing else to wait for.
-	isSettled := slices.ContainsFunc(r.Halts, func(halt Halt) bool { return halt.IsSettled }) ||
+	// A regression is final once the work has nothing else to wait for.
+	isFinal := slices.ContainsFunc(r.Halts, func(halt Halt) bool { return halt.IsFinal }) ||
 		r.MainCondition().Is(condition.HealthRegressed)
-	if !isSettled || r.Superseded {
+	if !isFinal || r.Superseded {
 		return false
 	}
 	isUnfinished := func(repair Repair) bool { return !repair.Reason.Who.IsPerson() || repair.Err != nil }

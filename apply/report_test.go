@@ -20,7 +20,7 @@ func TestReportListsItsWaitReasons(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
 	notJoined := condition.Of(condition.NodeNotJoined, "instance", "i-1")
 	report := Report{
-		Repairs:  []Repair{{Advice: action.Advice{Reason: condition.Of(condition.VolumeKept, "state", "running")}}},
+		Repairs:  []Repair{{Remediation: action.Remediation{Reason: condition.Of(condition.VolumeKept, "state", "running")}}},
 		NotReady: []condition.Condition{notJoined},
 		Outcomes: []Outcome{
 			{State: Done}, {State: Failed, Reason: reasonWithText("denied")}, {State: Waiting, Reason: reasonWithText("it is first"), BlockedBy: vpc},
@@ -56,7 +56,7 @@ func TestMainConditionNamesItsResourceOnce(t *testing.T) {
 
 // Clearing a group's marks has no reason of its own.
 func TestAFailedRepairWithoutAReasonReportsItsError(t *testing.T) {
-	silent := Repair{Advice: action.Advice{Verb: action.VerbClearMarks}}
+	silent := Repair{Remediation: action.Remediation{Verb: action.VerbClearMarks}}
 	report := Report{Repairs: []Repair{silent.withError(errors.New("remove the tags: no route"))}}
 
 	if got := report.MainCondition(); !got.IsSet() || got.String() != "remove the tags: no route" {

@@ -80,7 +80,7 @@ func (r runner) runStep(ctx context.Context, step order.Step, await func([]topol
 
 	var requests awsapi.Requests
 	var err error
-	if len(step.After) == 0 || step.MayGoAhead {
+	if len(step.After) == 0 || step.MayRunEarly {
 		applyStep := func(ctx context.Context) error { return r.Apply(ctx, step, &out) }
 		slots <- struct{}{}
 		err = r.runPart(awsapi.WithRequests(ctx, &requests), &out, applyStep)

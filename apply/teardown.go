@@ -37,7 +37,7 @@ func (e *executor) tearDown(ctx context.Context) (report Report) {
 	}
 
 	if report.State() == Done && len(plan.Instances) > 0 {
-		report.NotReady = append(report.NotReady, teardown.AwaitInstances(plan.Instances))
+		report.NotReady = append(report.NotReady, teardown.DescribeRemaining(plan.Instances))
 	}
 	if stale := e.in.StaleRead(e.in.Created); stale.IsSet() {
 		report.NotReady = append(report.NotReady, stale)

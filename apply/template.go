@@ -71,7 +71,7 @@ func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, ve
 
 	verify := rollout.VerifyNewTemplate(e.in.Cluster, group)
 	if e.in.IsRolledBack(group) {
-		if verify, err = e.readWayBack(ctx, group, from); err != nil {
+		if verify, err = e.readRollbackSettings(ctx, group, from); err != nil {
 			return err
 		}
 	}
@@ -83,8 +83,8 @@ func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, ve
 	return e.execute(ctx, "rollout", action.Do(verify, markAccepted), &Outcome{Ref: group})
 }
 
-// readWayBack returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
-func (e *executor) readWayBack(ctx context.Context, group topology.Ref, from groupstatus.WayBack) (action.VerifyTemplate, error) {
+// readRollbackSettings returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
+func (e *executor) readRollbackSettings(ctx context.Context, group topology.Ref, from groupstatus.RollbackPoint) (action.VerifyTemplate, error) {
 	if from.Launch == "" {
 		return action.VerifyTemplate{Group: group.Name}, nil
 	}
@@ -108,7 +108,7 @@ func (e *executor) withAnswer(group input.Group) input.Group {
 // mayRefusalEnd reports whether a new template may be refused only because a resource that it names has not propagated, or because
 // the group still has its old instance types.
 func (e *executor) mayRefusalEnd(group topology.Ref, refusal error) bool {
-	templateAge := e.in.At.Sub(e.in.Statuses[group].Trial.WrittenAt)
+	templateAge := e.in.At.Sub(e.in.Statuses[group].BootCanary.WrittenAt)
 	if e.in.MarksOf(group).IsHalted || templateAge >= creation.MaxLag {
 		return false
 	}
@@ -123,7 +123,7 @@ func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out 
 
 	err := e.restoreLaunch(ctx, group, good, out)
 	if errors.Is(err, resource.ErrNoWayBack) {
-		return e.do(ctx, markNoWayBack(group), out)
+		return e.do(ctx, markIrreversible(group), out)
 	}
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out 
 func (e *executor) restoreLaunch(ctx context.Context, group input.Group, version string, out *Outcome) error {
 	// The settings are read first. Without them, the old template may launch nothing at all.
 	from := group.Marks.RolledFrom
-	restoreSettings, err := e.readWayBack(ctx, group.Ref, from)
+	restoreSettings, err := e.readRollbackSettings(ctx, group.Ref, from)
 	if err != nil {
 		return err
 	}
@@ -192,7 +192,7 @@ func (e *executor) abandonRollback(ctx context.Context, group input.Group, out *
 	if err != nil && !errors.Is(err, resource.ErrNoWayBack) {
 		return err
 	}
-	if err := e.do(ctx, markNoWayBack(group), out); err != nil {
+	if err := e.do(ctx, markIrreversible(group), out); err != nil {
 		return err
 	}
 
@@ -201,8 +201,8 @@ func (e *executor) abandonRollback(ctx context.Context, group input.Group, out *
 	return nil
 }
 
-// markNoWayBack returns the action which records that the group cannot be rolled back.
-func markNoWayBack(group input.Group) action.Mark {
+// markIrreversible returns the action which records that the group cannot be rolled back.
+func markIrreversible(group input.Group) action.Mark {
 	halt := group.Marks.Halt
 	if !group.Marks.IsHalted {
 		from := group.Marks.RolledFrom

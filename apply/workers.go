@@ -26,7 +26,7 @@ import (
 // It returns a [*condition.WaitError] for the work that remains.
 func (e *executor) removeWorkers(ctx context.Context, remove action.RemoveWorkers, out *Outcome) error {
 	ref := remove.Group.Ref()
-	if wait := e.in.AwaitNodes(remove.Group); wait.IsSet() {
+	if wait := e.in.CheckNodesKnown(remove.Group); wait.IsSet() {
 		return condition.WaitIdle(wait)
 	}
 
@@ -43,7 +43,7 @@ func (e *executor) removeWorkers(ctx context.Context, remove action.RemoveWorker
 
 	workers := e.describeWorkers(remove, batch, started)
 	out.Acted = out.Acted || len(workers) > 0
-	if err := e.moveWorkers(ctx, workers); err != nil {
+	if err := e.advanceWorkers(ctx, workers); err != nil {
 		return err
 	}
 	for _, w := range workers {
@@ -51,7 +51,7 @@ func (e *executor) removeWorkers(ctx context.Context, remove action.RemoveWorker
 	}
 
 	group, isScalingGroup := remove.Group.(topology.AutoScalingGroup)
-	if isScalingGroup && remove.Reason == action.ForRollout && !remove.Hold.IsSet() {
+	if isScalingGroup && remove.Reason == action.ForRollout && !remove.Blocker.IsSet() {
 		ending, err := e.remover.RenewWarmPool(ctx, group)
 		if err != nil {
 			return err
@@ -75,8 +75,8 @@ func (e *executor) startWorkers(ctx context.Context, remove action.RemoveWorkers
 
 	// A drain that began for an earlier commit costs this one its first node all the same.
 	canary := batch.FindCanary(remove, batch.Continue)
-	if canary != "" && e.in.Mode.AppliesPlan() && !batch.Group.CanarySpent {
-		if err := e.status.update(ctx, func(r *statusRecorder) { r.backstops.SpendCanary(e.in.Cluster, ref, canary) }); err != nil {
+	if canary != "" && e.in.Mode.AppliesPlan() && !batch.Group.CanaryLost {
+		if err := e.status.update(ctx, func(r *statusRecorder) { r.backstops.RecordCanary(e.in.Cluster, ref, canary) }); err != nil {
 			return nil, err
 		}
 	}
@@ -88,7 +88,7 @@ func (e *executor) startWorkers(ctx context.Context, remove action.RemoveWorkers
 		return nil, err
 	}
 
-	if isScalingGroup && (batch.Surge > 0 || batch.Group.Raised > 0 || remove.Reason == action.ForScaleDown) {
+	if isScalingGroup && (batch.Surge > 0 || batch.Group.CurrentSurge > 0 || remove.Reason == action.ForScaleDown) {
 		e.protected.Store(ref, true)
 		if err := e.execute(ctx, "rollout", rollout.Protect(e.in.Cluster, ref), out); err != nil {
 			return nil, err
@@ -100,7 +100,7 @@ func (e *executor) startWorkers(ctx context.Context, remove action.RemoveWorkers
 		if err := e.do(ctx, action.RaiseSurge{Group: group, Count: batch.Surge}, out); err != nil {
 			return nil, err
 		}
-		more := printable.Count(batch.Surge-batch.Group.Raised, "more instance", "more instances")
+		more := printable.Count(batch.Surge-batch.Group.CurrentSurge, "more instance", "more instances")
 		wait = condition.Of(condition.SurgeLaunching, "group", ref, "instances", more)
 	}
 	if len(batch.Start) == 0 {
@@ -176,7 +176,7 @@ func (e *executor) prepareDrains(ctx context.Context, remove action.RemoveWorker
 	// This also saves what the load balancers are owed, before they lose a target.
 	err := e.status.update(ctx, func(r *statusRecorder) {
 		if canary := batch.FindCanary(remove, ids); canary != "" {
-			r.backstops.SpendCanary(e.in.Cluster, ref, canary)
+			r.backstops.RecordCanary(e.in.Cluster, ref, canary)
 		}
 	})
 	if err != nil {
@@ -213,9 +213,9 @@ func (e *executor) describeWorkers(remove action.RemoveWorkers, batch rollout.Wo
 
 		e.recorder.use(func(s *rollout.State) {
 			w.Stall = s.ExplainStall(e.in.Cluster, w.Owner(), w.ID)
-			w.UnknownPods = s.Evictions.AwaitEvidence()
-			w.AwaitsFix = s.Evictions.AwaitsFix(w.ID)
-			w.EvictedPods = s.Removals.AwaitEvictedPods(w.ID)
+			w.UnknownPods = s.Evictions.CheckPodsKnown()
+			w.NeedsFixFirst = s.Evictions.NeedsFixFirst(w.ID)
+			w.EvictedPods = s.Removals.CheckEvictedPods(w.ID)
 		})
 		w.MustReturn = w.Stall.IsSet() || slices.Contains(batch.Return, w.ID)
 	}
@@ -230,8 +230,8 @@ func (e *executor) describeWorkers(remove action.RemoveWorkers, batch rollout.Wo
 // workerVerbs is the order in which the actions for a group's workers are executed. The first ones launch successors, which takes longest.
 var workerVerbs = []node.Verb{node.Terminate, node.MakeRoom, node.Release, node.Cordon, node.Deregister, node.Drain}
 
-// moveWorkers executes the actions of the workers until each of them waits. Those with the same verb do so in parallel.
-func (e *executor) moveWorkers(ctx context.Context, workers []*node.Worker) error {
+// advanceWorkers executes the actions of the workers until each of them waits. Those with the same verb do so in parallel.
+func (e *executor) advanceWorkers(ctx context.Context, workers []*node.Worker) error {
 	for {
 		due := map[node.Verb][]*node.Worker{}
 		for _, w := range workers {
@@ -251,7 +251,7 @@ func (e *executor) moveWorkers(ctx context.Context, workers []*node.Worker) erro
 		case node.Drain:
 			err = e.drainWorkers(ctx, due[verb])
 		default:
-			err = e.remover.MoveWorkers(ctx, verb, due[verb])
+			err = e.remover.ExecuteAll(ctx, verb, due[verb])
 		}
 		if err == nil {
 			continue
@@ -263,7 +263,7 @@ func (e *executor) moveWorkers(ctx context.Context, workers []*node.Worker) erro
 		if refused == nil || len(canServe) == 0 {
 			return err
 		}
-		return node.WithFailedReturn(refused, e.remover.MoveWorkers(ctx, node.Release, canServe))
+		return node.WithFailedReturn(refused, e.remover.ExecuteAll(ctx, node.Release, canServe))
 	}
 }
 
@@ -277,7 +277,7 @@ func (e *executor) drainWorkers(ctx context.Context, workers []*node.Worker) err
 		}
 	})
 
-	err := e.remover.MoveWorkers(ctx, node.Drain, workers)
+	err := e.remover.ExecuteAll(ctx, node.Drain, workers)
 
 	e.recorder.use(func(s *rollout.State) {
 		for _, w := range workers {
@@ -285,7 +285,7 @@ func (e *executor) drainWorkers(ctx context.Context, workers []*node.Worker) err
 				s.Removals.RecordEviction(w.ID)
 			}
 			w.KeptFor = s.Evictions.ExplainKept(w.ID, w.Progress.Kept.All())
-			w.EvictedPods = s.Removals.AwaitEvictedPods(w.ID)
+			w.EvictedPods = s.Removals.CheckEvictedPods(w.ID)
 		}
 	})
 
@@ -309,8 +309,8 @@ func (e *executor) joinWaits(waits []condition.Condition) error {
 	}
 
 	joined := condition.Join(condition.Fold(waits))
-	if strays := ask(e.recorder, (*rollout.State).Summarize).Strays; strays != "" {
-		joined = joined.Suffix("; " + strays)
+	if unrelated := ask(e.recorder, (*rollout.State).Summarize).UnrelatedFailures; unrelated != "" {
+		joined = joined.Suffix("; " + unrelated)
 	}
 	return condition.Wait(joined)
 }
@@ -347,9 +347,9 @@ func (e *executor) observeWorkers(ctx context.Context, group topology.Ref) (avai
 	return availability.Observe(in), nil
 }
 
-// settleGroups finishes what the removal of workers has left in each group, and gives back what is no longer needed. stalled means that
+// cleanUpGroups finishes what the removal of workers has left in each group, and gives back what is no longer needed. stalled means that
 // no rollout will continue soon.
-func (e *executor) settleGroups(ctx context.Context, stalled bool) error {
+func (e *executor) cleanUpGroups(ctx context.Context, stalled bool) error {
 	var errs []error
 	raised := map[topology.Ref]bool{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](e.in.Have()) {
@@ -359,14 +359,14 @@ func (e *executor) settleGroups(ctx context.Context, stalled bool) error {
 		}
 
 		// The surge and the protection that this reconcile has added are not in its observation yet.
-		_, hasBorrowed := e.protected.Load(ref)
-		isRolling := rollout.NeedsSurge(e.in.Cluster, ref) && !stalled && !e.in.IsSetAside(ref)
+		_, wasProtected := e.protected.Load(ref)
+		isRolling := rollout.NeedsSurge(e.in.Cluster, ref) && !stalled && !e.in.IsSkipped(ref)
 		isRollingBack := rollout.NeedsSurge(e.in.Cluster, ref) && e.in.HaltOf(ref).IsSet()
 		raised[ref] = e.in.CountSurge(ref) > 0 && (isRolling || isRollingBack)
 
 		errs = append(errs, e.remover.CompleteWorkerHooks(ctx, ref))
-		if !hasBorrowed {
-			errs = append(errs, e.execute(ctx, "rollout", rollout.SettleSurge(e.in.Cluster, group), &Outcome{Ref: ref}))
+		if !wasProtected {
+			errs = append(errs, e.execute(ctx, "rollout", rollout.ReleaseSurge(e.in.Cluster, group), &Outcome{Ref: ref}))
 		}
 	}
 

@@ -388,7 +388,7 @@ func (r *run) start() *planRun {
 		observer.Kubernetes = withoutWorkloads{r.cfg.Kubernetes}
 	}
 	r.Cluster = r.WithObservation(observer.Observe(context.Background(), actual.Request{State: r.State, Want: r.Want, Groups: true, Recent: r.recent}))
-	r.Fates = input.ListFates(r.Plan, r.Instances)
+	r.Dispositions = input.ListDispositions(r.Plan, r.Instances)
 	r.Cluster = r.WithMachines(func(string) bool { return true })
 	if r.record != nil {
 		r.Cluster, r.Rollout = rollout.Advance(r.Cluster, rollout.Checks{}, *r.record)

@@ -140,15 +140,15 @@ func TestAuditRecordContainsStepsAndQuorumVerdict(t *testing.T) {
 
 func TestOnlyARepairThatActedIsAnAuditStep(t *testing.T) {
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
-	advice := action.Advice{Group: group, Reason: newReason("it hangs")}
+	advice := action.Remediation{Group: group, Reason: newReason("it hangs")}
 	step := audit.Step{Ref: group.String(), Effect: "repair", State: "done", Reason: "it hangs", Code: "RequestFailed"}
 	for name, c := range map[string]struct {
 		repair apply.Repair
 		want   audit.Record
 	}{
-		"done":    {apply.Repair{Advice: advice, Acted: true}, audit.Record{Result: audit.Changed, Steps: []audit.Step{step}}},
-		"waiting": {apply.Repair{Advice: advice}, audit.Record{}},
-		"denied":  {apply.Repair{Advice: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
+		"done":    {apply.Repair{Remediation: advice, Acted: true}, audit.Record{Result: audit.Changed, Steps: []audit.Step{step}}},
+		"waiting": {apply.Repair{Remediation: advice}, audit.Record{}},
+		"denied":  {apply.Repair{Remediation: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
 	} {
 		record, recorded := buildAuditRecord(built(reconcile.Result{Report: apply.Report{Repairs: []apply.Repair{c.repair}}}))
 		if d := cmp.Diff(c.want, record); d != "" || recorded != (c.want.Result != "") {

@@ -278,9 +278,9 @@ func TestStartupDoesNotOverwriteExistingStatuses(t *testing.T) {
 // The failure is posted once the group has recovered on the old template. The cluster is then not retried.
 func TestAHaltedRollIsAFailureUntilTheNextCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		halted := apply.Report{Halts: []apply.Halt{{IsSettled: true}}, Repairs: []apply.Repair{{Advice: action.Advice{Verb: action.VerbWait, Reason: newReason("halted: zone a").WithActor(condition.Author)}}}}
+		halted := apply.Report{Halts: []apply.Halt{{IsFinal: true}}, Repairs: []apply.Repair{{Remediation: action.Remediation{Verb: action.VerbWait, Reason: newReason("halted: zone a").WithActor(condition.Author)}}}}
 		rollingBack := halted
-		rollingBack.Repairs = []apply.Repair{{Advice: action.Advice{Verb: action.VerbTerminate, Reason: newReason("halted: going back").WithActor(condition.Service)}, Acted: true}}
+		rollingBack.Repairs = []apply.Repair{{Remediation: action.Remediation{Verb: action.VerbTerminate, Reason: newReason("halted: going back").WithActor(condition.Service)}, Acted: true}}
 		reports := []apply.Report{rollingBack, rollingBack, halted, halted, halted}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 			r := reports[0]

@@ -70,7 +70,7 @@ func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result re
 	entry, listed := set.inventory[name]
 	inFlight := result.Status.Operation.InFlight
 	hasValidManifests := t.skipErr == nil && set.clusters[name] == managed
-	accepted := result.Mode != "" && !result.Hold.IsSet()
+	accepted := result.Mode != "" && !result.Blocker.IsSet()
 	observed := result.Report.ControlPlane != nil
 	isFirstEntry := !listed && (result.Err == nil || observed)
 

@@ -33,7 +33,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	cluster := t.cluster
 	began := time.Now()
 	result := r.reconcileWithClaims(ctx, t)
-	hadLease := result.Mode != input.ModePlanOnly || result.Hold.Is(condition.PlanUnconfirmed)
+	hadLease := result.Mode != input.ModePlanOnly || result.Blocker.Is(condition.PlanUnconfirmed)
 
 	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(cluster)
 	isHeldByOther := errors.Is(result.Err, lease.ErrHeld)
@@ -41,7 +41,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
 		result = r.reconcileUnderLease(ctx, reconcile.Request{
 			Cluster:   clusterAt(t.accepted),
-			Skip:      condition.Fail(result.Hold),
+			Skip:      condition.Fail(result.Blocker),
 			Unapplied: new(result),
 		})
 		hadLease = false

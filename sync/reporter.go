@@ -82,7 +82,7 @@ func (cr *commitReporter) reportResult(ctx context.Context, managed *managedClus
 		reported = newApplyStatus(commitstatus.Failure, condition.Of(condition.ManifestGone))
 	}
 
-	if result.Hold.Is(condition.NewerCommit) {
+	if result.Blocker.Is(condition.NewerCommit) {
 		return reported // the next reconcile reports on the newer commit; this commit keeps its status
 	}
 	if t.skipErr != nil {
@@ -133,7 +133,7 @@ func (cr *commitReporter) reportShutdown(ctx context.Context, managed *managedCl
 	if t.commit == "" || managed.succeededCommit == t.commit {
 		return stopping
 	}
-	if cr.set.isRemoved(managed) || result.Hold.Is(condition.NewerCommit) {
+	if cr.set.isRemoved(managed) || result.Blocker.Is(condition.NewerCommit) {
 		return stopping // a later commit has the cluster's status
 	}
 

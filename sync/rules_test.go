@@ -516,7 +516,7 @@ func (f *fakeCluster) roll(in apply.Input) apply.Report {
 	case in.Paused.IsSet():
 		return f.waitingReport(in, in.Paused, false)
 	case f.unhealthyReason != "":
-		return apply.Report{Halts: []apply.Halt{{IsSettled: true}}, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: newReason("halted: " + f.unhealthyReason).WithActor(condition.Author)}}}
+		return apply.Report{Halts: []apply.Halt{{IsFinal: true}}, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: newReason("halted: " + f.unhealthyReason).WithActor(condition.Author)}}}
 	}
 	f.zoneDownUntil = time.Now().Add(10 * time.Minute)
 	return f.waitingReport(in, newReason(fmt.Sprintf("zone %d of 3 is taken out", f.rolledZones+1)), true)
@@ -625,4 +625,4 @@ func (noControlPlane) ControlPlane(context.Context, topology.Topology, topology.
 	return actual.Resources{}, errors.New("there is no etcd")
 }
 
-func (*fakeCluster) GiveBack(context.Context, apply.Input) error { return nil }
+func (*fakeCluster) CleanUp(context.Context, apply.Input) error { return nil }

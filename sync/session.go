@@ -65,13 +65,13 @@ func (s *Session) Reconcile(ctx context.Context, c desired.Cluster, commit strin
 // giveBackTimeout is within the 30 seconds that Kubernetes and most CI systems allow between SIGTERM and SIGKILL.
 const giveBackTimeout = 20 * time.Second
 
-// GiveBack is [reconcile.Reconciler.GiveBack]. It also works after ctx has ended.
+// GiveBack is [reconcile.Reconciler.CleanUp]. It also works after ctx has ended.
 func (s *Session) GiveBack(ctx context.Context, c desired.Cluster) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackTimeout)
 	defer cancel()
 
 	request := reconcile.Request{Cluster: c, Commit: c.Digest, Source: reconcile.Operator{}, Lease: s.lease}
-	return s.service.reconciler.GiveBack(ctx, request)
+	return s.service.reconciler.CleanUp(ctx, request)
 }
 
 // Access returns the provider of the service's clients.

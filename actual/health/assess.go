@@ -26,9 +26,9 @@ func newAssessment(observed evidence, previous Report) *assessment {
 		observed.Routes = previous.routes
 	}
 
-	isPreviousStored := previous.sightings == nil
+	isPreviousStored := previous.history == nil
 	if isPreviousStored {
-		previous.sightings = indexSightings(previous.Findings, previous.Pending)
+		previous.history = indexHistory(previous.Findings, previous.Pending)
 	}
 
 	return &assessment{
@@ -175,7 +175,7 @@ func (a *assessment) buildReport() Report {
 	if a.Intent.Irreversible {
 		report.Findings = condition.WithoutReverts(report.Findings)
 	}
-	report.sightings = a.recordSightings(findings)
+	report.history = a.recordHistory(findings)
 
 	if !a.NoEtcdAccess {
 		for _, etcd := range a.Etcd {

@@ -165,7 +165,7 @@ func (cp ControlPlane) checkKubelet(node Node) Check {
 	return check
 }
 
-// checkAPIServer judges the API server on an instance. It uses the etcd members beside it, so its result also covers them.
+// checkAPIServer assesses the API server on an instance. It uses the etcd members beside it, so its result also covers them.
 func checkAPIServer(api kube.Readiness) Check {
 	switch {
 	case api.Ready:

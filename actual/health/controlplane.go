@@ -25,7 +25,7 @@ type ControlPlane struct {
 	Rolling map[topology.Ref]topology.RollingUpdate
 }
 
-// AssessControlPlane judges each node and etcd member of an observed control plane. It does not change the observation.
+// AssessControlPlane assesses each node and etcd member of an observed control plane. It does not change the observation.
 func AssessControlPlane(seen actual.ControlPlane, rolling map[topology.Ref]topology.RollingUpdate) ControlPlane {
 	cp := ControlPlane{ControlPlane: seen, Etcd: cloneReports(seen.Reports), Rolling: rolling}
 	if cp.ReadOnly() {
@@ -105,8 +105,8 @@ func (cp ControlPlane) DescribeOtherFault(group topology.Ref) string {
 	return ""
 }
 
-// AwaitReady returns a condition until the whole control plane is ready. Worker groups roll only after that.
-func (cp ControlPlane) AwaitReady() condition.Condition {
+// CheckReady returns a condition until the whole control plane is ready. Worker groups roll only after that.
+func (cp ControlPlane) CheckReady() condition.Condition {
 	if cp.ReadOnly() {
 		return condition.Of(condition.EtcdReadOnly)
 	}

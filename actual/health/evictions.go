@@ -31,7 +31,7 @@ func (e Eviction) isRecent(now time.Time) bool {
 // Evictions is keyed by NAMESPACE/KIND/NAME.
 type Evictions map[string]Eviction
 
-// ListNamespaces returns the namespaces whose pods an observation needs to judge the evictions, sorted.
+// ListNamespaces returns the namespaces whose pods an observation needs to assess the evictions, sorted.
 func (all Evictions) ListNamespaces(now time.Time) []string {
 	namespaces := map[string]bool{}
 	for id, eviction := range all {

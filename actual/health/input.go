@@ -14,7 +14,7 @@ import (
 
 // evidence is the state of a cluster according to AWS, etcd and Kubernetes, together with what Quorate is doing to it.
 type evidence struct {
-	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical and the evicted pods are judged.
+	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical and the evicted pods are assessed.
 	Cluster
 	// Groups are the observed Auto Scaling groups.
 	Groups []topology.AutoScalingGroup
@@ -44,7 +44,7 @@ type evidence struct {
 	Settings
 }
 
-// Settings are what an observation is judged by.
+// Settings are what an observation is assessed by.
 type Settings struct {
 	// Rolling says how long a new instance of each group may take to become ready. It may be nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
@@ -99,7 +99,7 @@ type nodeEvidence struct {
 	UnresponsiveInEtcd string
 }
 
-// collectEvidence reduces an observation to the facts that [assess] judges.
+// collectEvidence reduces an observation to the facts that [assess] assesses.
 func collectEvidence(seen actual.Observation, settings Settings) evidence {
 	kubernetes := seen.Kubernetes
 	collected := evidence{

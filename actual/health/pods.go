@@ -28,7 +28,7 @@ func (a *assessment) checkSystemPods() {
 
 		finding := systemPodFinding(failure.Pod.Workload, describePod(failure), failure.Remedy)
 		finding = a.withCase(finding, condition.Case{About: identifyPod(failure.Pod), Instance: failure.Instance.ID})
-		if a.isPodExcused(failure, finding) {
+		if a.isPodFailureExpected(failure, finding) {
 			a.addPending(finding)
 		} else {
 			a.addFinding(Degraded, finding)
@@ -97,9 +97,9 @@ func describePod(failure Failure) string {
 	return "system " + failure.Summary.Whole
 }
 
-// isPodExcused reports whether a system pod's failure is expected to be temporary: its node is starting or leaving, or the pod
+// isPodFailureExpected reports whether a system pod's failure is expected to be temporary: its node is starting or leaving, or the pod
 // is new and within [podStartLimit], or the longer limit of its node's group.
-func (a *assessment) isPodExcused(failure Failure, finding condition.Condition) bool {
+func (a *assessment) isPodFailureExpected(failure Failure, finding condition.Condition) bool {
 	pod := failure.Pod
 	switch {
 	case a.isLeaving(failure.Instance, finding):

@@ -52,8 +52,8 @@ type Report struct {
 	// FailedJoins is to be stored, and given back in the previous report after a restart. It is nil until the nodes were read.
 	FailedJoins FailedJoinsByGroup `json:"-"`
 
-	// sightings has the findings as they were before they were summed up.
-	sightings sightings
+	// history has the findings as they were before they were summed up.
+	history history
 	// hadAccess is set once the cluster has been observed with credentials for both etcd and Kubernetes.
 	hadAccess bool
 	// readyInstances has the IDs of the recently launched instances that have been ready at some point, and so are no longer

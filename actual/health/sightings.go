@@ -21,20 +21,20 @@ func idOf(finding condition.Condition) findingID {
 	return findingID{message: finding.MessageID, about: finding.About}
 }
 
-// A sighting is what a report knew of a finding or a case.
-type sighting struct {
+// A pastFinding is what a report knew of a finding or a case.
+type pastFinding struct {
 	// onsets has when each case with this ID began, oldest first.
 	onsets                []time.Time
 	isReported, isPending bool
 }
 
 // since returns the oldest onset, or zero if there is none.
-func (s sighting) since() time.Time { return cmp.Or(s.onsets...) }
+func (s pastFinding) since() time.Time { return cmp.Or(s.onsets...) }
 
-type sightings map[findingID]sighting
+type history map[findingID]pastFinding
 
-func indexSightings(reported, pending []condition.Condition) sightings {
-	all := sightings{}
+func indexHistory(reported, pending []condition.Condition) history {
+	all := history{}
 	for i, finding := range slices.Concat(reported, pending) {
 		isReported := i < len(reported)
 
@@ -46,7 +46,7 @@ func indexSightings(reported, pending []condition.Condition) sightings {
 	return all
 }
 
-func (all sightings) add(id findingID, isReported bool, onsets ...time.Time) {
+func (all history) add(id findingID, isReported bool, onsets ...time.Time) {
 	seen := all[id]
 	seen.onsets = append(seen.onsets, onsets...)
 	if isReported {
@@ -57,15 +57,15 @@ func (all sightings) add(id findingID, isReported bool, onsets ...time.Time) {
 	all[id] = seen
 }
 
-// recordSightings returns what the next assessment must know of this one.
-func (a *assessment) recordSightings(findings []condition.Condition) sightings {
-	all := indexSightings(findings, a.pending)
+// recordHistory returns what the next assessment must know of this one.
+func (a *assessment) recordHistory(findings []condition.Condition) history {
+	all := indexHistory(findings, a.pending)
 	if a.canReadKubernetes() || a.previous.Expected {
 		return all
 	}
 
 	// An API that fails every few minutes must not keep a dead worker's clock from running.
-	for id, seen := range a.previous.sightings {
+	for id, seen := range a.previous.history {
 		isHidden := id.message == condition.WorkerDown || id.message == condition.SystemPodFailing
 		if _, isKnown := all[id]; isHidden && seen.isReported && !isKnown {
 			all[id] = seen
@@ -75,8 +75,8 @@ func (a *assessment) recordSightings(findings []condition.Condition) sightings {
 }
 
 // recall returns what the previous report knew of a finding, or zero.
-func (a *assessment) recall(finding condition.Condition) sighting {
-	return a.previous.sightings[idOf(finding)]
+func (a *assessment) recall(finding condition.Condition) pastFinding {
+	return a.previous.history[idOf(finding)]
 }
 
 // withSince sets a finding's start time, unless its cases have set it. One that was in the previous report keeps its earlier time.
@@ -89,7 +89,7 @@ func (a *assessment) withSince(finding condition.Condition) condition.Condition 
 
 // withCase makes a finding count one node or pod. If that was in the previous report, it keeps its earlier time.
 func (a *assessment) withCase(finding condition.Condition, one condition.Case) condition.Condition {
-	earlier := a.previous.sightings[findingID{message: finding.MessageID, about: one.About}]
+	earlier := a.previous.history[findingID{message: finding.MessageID, about: one.About}]
 	if a.isPreviousStored {
 		earlier = a.recall(finding)
 	}

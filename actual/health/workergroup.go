@@ -29,7 +29,7 @@ type Worker struct {
 	HealthChecks []Check
 }
 
-// AssessWorkers judges each instance of a group without etcd members. limit is how long an instance may take to become ready.
+// AssessWorkers assesses each instance of a group without etcd members. limit is how long an instance may take to become ready.
 func AssessWorkers(seen actual.Observation, group topology.AutoScalingGroup, limit time.Duration) (workers []Worker) {
 	current, _ := topology.Find[topology.AutoScalingGroup](seen.Topology, group.Ref())
 	nodes := seen.Kubernetes.Nodes.ByInstance
@@ -76,7 +76,7 @@ func mayLaunchType(have topology.Topology, group topology.AutoScalingGroup, inst
 	return group.Mixed.MayLaunchType(template, instanceType)
 }
 
-// withNode adds what Kubernetes says to a worker that has been judged by AWS.
+// withNode adds what Kubernetes says to a worker that has been assessed by AWS.
 func (w Worker) withNode(nodes map[string]kube.Node, limit time.Duration) Worker {
 	node, hasNode := nodes[w.ID]
 	if node.Ready {

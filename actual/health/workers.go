@@ -213,7 +213,7 @@ func (a *assessment) countNodes(group topology.Ref) (counts nodeCounts) {
 		if a.isRecentlyLaunched(instance) && !a.previous.readyInstances[instance.ID] {
 			counts.joined++
 		}
-		if a.previous.sightings[findingID{message: condition.WorkerDown, about: instance.ID}].isReported {
+		if a.previous.history[findingID{message: condition.WorkerDown, about: instance.ID}].isReported {
 			counts.recovered++
 		}
 	}

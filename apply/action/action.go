@@ -154,13 +154,13 @@ type (
 
 // Removals of nodes, which apply/node drains first.
 type (
-	// RemoveWorkers advances the removal of the Instances of a group. While Hold is set, all wait that are not draining already.
+	// RemoveWorkers advances the removal of the Instances of a group. While Blocker is set, all wait that are not draining already.
 	// Before is carried out before the first of them is touched.
 	RemoveWorkers struct {
 		Group     topology.InstanceGroup
 		Reason    RemovalReason
 		Instances []string
-		Hold      condition.Condition
+		Blocker   condition.Condition
 		Before    []Action
 	}
 	// DeleteWorkers deletes a worker group that has no instance left.
@@ -168,11 +168,11 @@ type (
 	// DrainForStop cordons all workers, and deletes the pods on those of a group.
 	DrainForStop struct{ Group topology.AutoScalingGroup }
 	// ReplaceControlPlaneNode advances the replacement of a group's node. Update is carried out once the quorum gate is open.
-	// While Hold is set, the node stays in service or returns to it.
+	// While Blocker is set, the node stays in service or returns to it.
 	ReplaceControlPlaneNode struct {
-		Group  topology.AutoScalingGroup
-		Update Decision
-		Hold   condition.Condition
+		Group   topology.AutoScalingGroup
+		Update  Decision
+		Blocker condition.Condition
 	}
 	// ReturnToService returns control-plane nodes to service, unless they are still to be replaced. If Working is set, only the
 	// node of that group may stay out.

@@ -38,8 +38,8 @@ const (
 	VerbClearMarks Verb = "clear marks"
 )
 
-// An Advice is the next action to repair, halt or roll back one group. The zero value means that there is nothing to do or report.
-type Advice struct {
+// A Remediation is the next action to repair, halt or roll back one group. The zero value means that there is nothing to do or report.
+type Remediation struct {
 	Verb  Verb
 	Group topology.Ref
 	// Volume and Instance are the AWS IDs of what is acted upon.
@@ -66,10 +66,10 @@ type Advice struct {
 }
 
 // IsEmpty reports whether there is nothing to do or report.
-func (a Advice) IsEmpty() bool { return a.Verb == "" }
+func (a Remediation) IsEmpty() bool { return a.Verb == "" }
 
-// For returns the advice with the group that it is about. Empty advice stays empty.
-func (a Advice) For(group topology.Ref) Advice {
+// For returns the remediation with the group that it is about. An empty remediation stays empty.
+func (a Remediation) For(group topology.Ref) Remediation {
 	if !a.IsEmpty() {
 		a.Group = group
 		a.Reason = a.Reason.WithSubject(group)
@@ -77,8 +77,8 @@ func (a Advice) For(group topology.Ref) Advice {
 	return a
 }
 
-// WaitFor turns the advice into a wait for something that must happen first.
-func (a Advice) WaitFor(why condition.Condition) Advice {
+// BlockedBy turns the remediation into a wait for something that must happen first.
+func (a Remediation) BlockedBy(why condition.Condition) Remediation {
 	a.Verb = VerbWait
 	a.Reason = why.Suffix(" (a repair waits for that: " + a.Reason.String() + ")")
 	return a

@@ -1,4 +1,4 @@
-// Package admission has the table that says which actions on a group wait for which obstacles.
+// Package admission has the table that says which actions on a group wait for which blockers.
 //
 // Returning a node to service, rolling a group back and repairing the control plane wait for none, so they have no row. The quorum gate
 // and the permits are checked after the table, and do not rely on it. See docs/adr/group-status.md.
@@ -22,12 +22,12 @@ const (
 	TakeOut             Action = "take a node out of service"
 )
 
-// An Obstacle is a column of the table. Of several, the first in this order is reported.
-type Obstacle int
+// A Blocker is a column of the table. Of several, the first in this order is reported.
+type Blocker int
 
 const (
 	// Restore is a restore of etcd, for a group with instances. No node can prove a template until it has ended.
-	Restore Obstacle = iota
+	Restore Blocker = iota
 	// ClusterHalt is the halt of any group.
 	ClusterHalt
 	// GroupHalt is the failure of this group's template. Those of the control plane are alike, so there one counts for all.
@@ -43,10 +43,10 @@ const (
 	// Skew is an API server that lacks the version of Kubernetes, or the CA, which the group is to get.
 	Skew
 
-	obstacleCount
+	blockerCount
 )
 
-var waitsFor = map[Action][]Obstacle{
+var waitsFor = map[Action][]Blocker{
 	Grow:                {Pause},
 	Repair:              {Restore, Pause, Window},
 	Update:              {Pause, Window, Limit, Skew},
@@ -58,22 +58,22 @@ var waitsFor = map[Action][]Obstacle{
 	TakeOut:             {Restore, ClusterHalt, GroupHalt, LostRecord, Pause, Window, Limit, Skew},
 }
 
-// Obstacles has the condition of each obstacle that a group faces. The zero value admits everything.
-type Obstacles [obstacleCount]condition.Condition
+// Blockers has the condition of each blocker that a group faces. The zero value admits everything.
+type Blockers [blockerCount]condition.Condition
 
 // Admit returns what an action must wait for, or the zero condition.
-func (o Obstacles) Admit(action Action) condition.Condition {
-	for _, obstacle := range waitsFor[action] {
-		if o[obstacle].IsSet() {
-			return o[obstacle]
+func (o Blockers) Admit(action Action) condition.Condition {
+	for _, blocker := range waitsFor[action] {
+		if o[blocker].IsSet() {
+			return o[blocker]
 		}
 	}
 	return condition.Condition{}
 }
 
-// WithoutHalts returns the obstacles apart from the three kinds of halt.
-func (o Obstacles) WithoutHalts() Obstacles {
-	for _, halt := range []Obstacle{ClusterHalt, GroupHalt, LostRecord} {
+// WithoutHalts returns the blockers apart from the three kinds of halt.
+func (o Blockers) WithoutHalts() Blockers {
+	for _, halt := range []Blocker{ClusterHalt, GroupHalt, LostRecord} {
 		o[halt] = condition.Condition{}
 	}
 	return o

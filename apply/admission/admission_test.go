@@ -22,12 +22,12 @@ func TestAdmitDoesWhatTheDocsSay(t *testing.T) {
 	var rows [][]string
 	for _, action := range actions {
 		cells := []string{string(action)}
-		for obstacle := range obstacleCount {
-			var obstacles Obstacles
-			obstacles[obstacle] = condition.Of(condition.ServiceStopping)
+		for blocker := range blockerCount {
+			var blockers Blockers
+			blockers[blocker] = condition.Of(condition.ServiceStopping)
 
 			cell := ""
-			if obstacles.Admit(action).IsSet() {
+			if blockers.Admit(action).IsSet() {
 				cell = "waits"
 			}
 			cells = append(cells, cell)

@@ -79,7 +79,7 @@ func TestAnAdmittedWorkerCountsAsGoneBeforeItsCordonShows(t *testing.T) {
 	})
 }
 
-func TestTwoGroupsDoNotSpendTheSameTarget(t *testing.T) {
+func TestTwoGroupsDoNotCountOnTheSameTarget(t *testing.T) {
 	w, gate := newWorld()
 	w.Groups = groups{nodes: sized(1, shop).withMaxUnavailable(1), batch: sized(1, shop).withMaxUnavailable(1)}
 	w.Workers = workers{"a": ready(nodes), "x": ready(batch)}

@@ -84,9 +84,9 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		ref := group.Ref()
 		in.Limits.Groups[ref] = input.GroupLimits{
-			CanarySpent: r.IsCanarySpent(in, ref),
-			Capacity:    r.Capacities[ref],
-			NoRollback:  condition.First(limitRollback(in, group), r.Refusal.awaitRetry(in)),
+			CanaryLost: r.IsCanaryLost(in, ref),
+			Capacity:   r.Capacities[ref],
+			NoRollback: condition.First(limitRollback(in, group), r.Refusal.checkRetryDelay(in)),
 		}
 	}
 
@@ -94,7 +94,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 		in.Limits.Stopped[stop.Ref] = stop.Reason
 	}
 	if len(in.Limits.Stopped) > 0 {
-		in.Steps = order.SetAside(in.Steps, slices.Collect(maps.Keys(in.Limits.Stopped)))
+		in.Steps = order.SkipStopped(in.Steps, slices.Collect(maps.Keys(in.Limits.Stopped)))
 	}
 	return in
 }
@@ -120,7 +120,7 @@ func (r Record) ListStops(in input.Cluster) (stops []Stop) {
 		}
 
 		removesNodes := len(change.Old) > 0 || change.Member != nil
-		if wait := r.Refusal.awaitRetry(in); wait.IsSet() && removesNodes {
+		if wait := r.Refusal.checkRetryDelay(in); wait.IsSet() && removesNodes {
 			stops = append(stops, Stop{Ref: change.Ref, Reason: wait})
 		}
 	}

@@ -97,10 +97,10 @@ func (c *cluster) reconcile() {
 	}
 
 	in := c.observe().WithStatuses(input.Stored{
-		Statuses:      c.statuses,
-		IsLost:        c.isLost,
-		IsValidated:   func(id string) bool { return id != "unvalidated" },
-		IsCanarySpent: c.record.IsCanarySpent,
+		Statuses:     c.statuses,
+		IsLost:       c.isLost,
+		IsValidated:  func(id string) bool { return id != "unvalidated" },
+		IsCanaryLost: c.record.IsCanaryLost,
 	})
 	c.statuses = in.Statuses
 	c.isLost = false
@@ -219,7 +219,7 @@ func roll(c *cluster) {
 	c.record.Conclude(c.in, Result{Rolled: []topology.Ref{nodes}})
 
 	c.group.Template = c.wanted
-	c.marks = topology.Tags{topology.TagRolledFrom: groupstatus.WayBack{At: c.now, Version: "old"}.String()}
+	c.marks = topology.Tags{topology.TagRolledFrom: groupstatus.RollbackPoint{At: c.now, Version: "old"}.String()}
 }
 
 func rollBack(c *cluster) { c.group.Template = "old" }

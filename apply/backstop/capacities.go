@@ -45,7 +45,7 @@ func (r *Record) observeCapacities(in input.Cluster) {
 		// The cluster autoscaler answers any failed launch by lowering the desired capacity, and so it does when it removes a canary
 		// that never joined. Neither is a sign of less demand.
 		details := in.Groups[ref]
-		hasLateCanary := in.Statuses[ref].Trial.IsCanaryLate(in.At) && !in.HaltOf(ref).IsSet()
+		hasLateCanary := in.Statuses[ref].BootCanary.ExceedsJoinTime(in.At) && !in.HaltOf(ref).IsSet()
 		isUnobserved := in.Groups == nil || details.Err != nil
 		mayBeCanceled := isKnown && (isUnobserved || hasLateCanary) // an estimate would count the surge too
 		if details.LastLaunch().Failure == "" && !mayBeCanceled {

@@ -20,9 +20,9 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 		recorded, desired, maxSize int
 		details                    actual.GroupDetails
 		// trialAge is how long ago the first new instance was launched, if there was one.
-		trialAge time.Duration
-		isProven bool
-		want     int
+		canaryAge time.Duration
+		isProven  bool
+		want      int
 	}{
 		{
 			name:     "the autoscaler cancels the surge",
@@ -40,32 +40,32 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			want:     3,
 		},
 		{
-			name:     "the autoscaler empties the group by removing a canary that never joined",
-			recorded: 1,
-			maxSize:  9,
-			trialAge: 10 * time.Minute,
-			want:     1,
+			name:      "the autoscaler empties the group by removing a canary that never joined",
+			recorded:  1,
+			maxSize:   9,
+			canaryAge: 10 * time.Minute,
+			want:      1,
 		},
 		{
-			name:     "the autoscaler removes such a canary from a larger group",
-			recorded: 4,
-			desired:  3,
-			maxSize:  9,
-			trialAge: 10 * time.Minute,
-			want:     4,
+			name:      "the autoscaler removes such a canary from a larger group",
+			recorded:  4,
+			desired:   3,
+			maxSize:   9,
+			canaryAge: 10 * time.Minute,
+			want:      4,
 		},
 		{
-			name:     "the group is scaled to zero while its canary boots",
-			recorded: 1,
-			maxSize:  9,
-			trialAge: time.Minute,
+			name:      "the group is scaled to zero while its canary boots",
+			recorded:  1,
+			maxSize:   9,
+			canaryAge: time.Minute,
 		},
 		{
-			name:     "the group is scaled to zero after its canary has worked",
-			recorded: 1,
-			maxSize:  9,
-			trialAge: 10 * time.Minute,
-			isProven: true,
+			name:      "the group is scaled to zero after its canary has worked",
+			recorded:  1,
+			maxSize:   9,
+			canaryAge: 10 * time.Minute,
+			isProven:  true,
 		},
 		{
 			name:     "the autoscaler may give up its own scale-up",
@@ -106,11 +106,11 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			want:    4,
 		},
 		{
-			name:     "without a record a late canary does not count beside the instance that it replaces",
-			desired:  3,
-			maxSize:  9,
-			trialAge: 10 * time.Minute,
-			want:     3,
+			name:      "without a record a late canary does not count beside the instance that it replaces",
+			desired:   3,
+			maxSize:   9,
+			canaryAge: 10 * time.Minute,
+			want:      3,
 		},
 	}
 	for _, test := range tests {
@@ -137,9 +137,9 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			if test.recorded > 0 {
 				record.Capacities = map[topology.Ref]int{nodes: test.recorded}
 			}
-			if test.trialAge > 0 {
-				start := in.At.Add(-test.trialAge)
-				in.Statuses = groupstatus.ByGroup{nodes: {Trial: groupstatus.Trial{Since: start, Start: start, Proven: test.isProven}}}
+			if test.canaryAge > 0 {
+				start := in.At.Add(-test.canaryAge)
+				in.Statuses = groupstatus.ByGroup{nodes: {BootCanary: groupstatus.BootCanary{Since: start, Start: start, Proven: test.isProven}}}
 			}
 
 			record.observeCapacities(in)

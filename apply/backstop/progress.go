@@ -92,7 +92,7 @@ func (r *Record) observeProgress(in Input) {
 	progress.recordMilestone("restore "+in.RestorePhase, in.At)
 	progress.recordMeasure("teardown", -len(in.Plan.Instances), in.At)
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		progress.observeGroup(in, group, in.Statuses[group.Ref()].Trial)
+		progress.observeGroup(in, group, in.Statuses[group.Ref()].BootCanary)
 	}
 	for _, pool := range topology.NodePoolsIn(in.Rolling) {
 		progress.observeRemovals(in, pool, pool.String())
@@ -142,19 +142,19 @@ func (p *Progress) startOverIfWorkIsNew(in Input) {
 }
 
 // observeGroup measures a group by its counts and not by its instances, so that an autoscaler cannot keep the clock from running.
-func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial groupstatus.Trial) {
+func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, canary groupstatus.BootCanary) {
 	ref := group.Ref()
 	name := group.Name + " " + diff.BootRevision(in.Have(), group)
 
 	p.observeRemovals(in, ref, name)
-	if !trial.Since.IsZero() && trial.SuspendedAt.IsZero() {
+	if !canary.Since.IsZero() && canary.SuspendedAt.IsZero() {
 		p.recordMilestone("launched "+name, in.At)
 	}
 
 	p.recordMeasure("labeled "+group.Name+" "+group.Template, countLabeled(in, ref), in.At)
 
 	awaitsTurn := in.Plan.Change(ref).Has("template") && !in.MarksOf(ref).RolledFrom.IsSet()
-	isAwaited := trial.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
+	isAwaited := canary.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
 	if isAwaited && !awaitsTurn {
 		p.recordMeasure("working "+name, in.countWorking(group), in.At)
 	}

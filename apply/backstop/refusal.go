@@ -31,8 +31,8 @@ func (r Refusal) withAnother(in input.Cluster, reason condition.Condition) Refus
 	return Refusal{Reason: reason, Manifests: in.Digest, At: in.At, Delay: delay}
 }
 
-// awaitRetry returns why no node may be taken out of service now, or zero.
-func (r Refusal) awaitRetry(in input.Cluster) condition.Condition {
+// checkRetryDelay returns why no node may be taken out of service now, or zero.
+func (r Refusal) checkRetryDelay(in input.Cluster) condition.Condition {
 	retryAt := r.At.Add(r.Delay)
 	if r.Manifests != in.Digest || !in.At.Before(retryAt) {
 		return condition.Condition{}

@@ -218,13 +218,13 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 
 // limitRollback returns why a halted group's rollback may replace no more instances: it would replace one that it has launched.
 func limitRollback(in input.Cluster, group topology.AutoScalingGroup) condition.Condition {
-	trial := in.Statuses[group.Ref()].Trial
-	if trial.WrittenAt.IsZero() {
+	canary := in.Statuses[group.Ref()].BootCanary
+	if canary.WrittenAt.IsZero() {
 		return condition.Condition{}
 	}
 
 	launchedSince := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), in.Instances), func(instance topology.Instance) bool {
-		return instance.Launched.Before(trial.WrittenAt)
+		return instance.Launched.Before(canary.WrittenAt)
 	})
 	isRolledBack := func(instance topology.Instance) bool { return instance.Template == group.Template }
 	if len(launchedSince) == 0 || slices.ContainsFunc(launchedSince, isRolledBack) {
@@ -239,16 +239,16 @@ func limitRollback(in input.Cluster, group topology.AutoScalingGroup) condition.
 	).WithSince(repeat.Launched)
 }
 
-// SpendCanary records that a working node is taken out of a group that has no working new node. Save the record before the drain.
-func (r *Record) SpendCanary(in input.Cluster, group topology.Ref, instance string) {
+// RecordCanary records that a working node is taken out of a group that has no working new node. Save the record before the drain.
+func (r *Record) RecordCanary(in input.Cluster, group topology.Ref, instance string) {
 	replacement := r.Replacements[group]
 	replacement.Change = identifyChange(in, group)
 	replacement.Canary = instance
 	setEntry(&r.Replacements, group, replacement)
 }
 
-// IsCanarySpent reports whether a group has lost a working node, and no new node has worked since.
-func (r Record) IsCanarySpent(in input.Cluster, group topology.Ref) bool {
+// IsCanaryLost reports whether a group has lost a working node, and no new node has worked since.
+func (r Record) IsCanaryLost(in input.Cluster, group topology.Ref) bool {
 	canary := r.Replacements[group].Canary
 	stillRuns := slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
 		return instance.ID == canary && !instance.IsGone()

@@ -63,7 +63,7 @@ func TestARollbackReplacesANodeOnce(t *testing.T) {
 	}
 }
 
-func spendCanary(c *cluster) { c.record.SpendCanary(c.in, nodes, "a") }
+func recordCanary(c *cluster) { c.record.RecordCanary(c.in, nodes, "a") }
 
 func TestAnUnprovenTemplateCostsOneNode(t *testing.T) {
 	crashPlugin := func(c *cluster) {
@@ -71,23 +71,23 @@ func TestAnUnprovenTemplateCostsOneNode(t *testing.T) {
 	}
 
 	for name, tc := range map[string]struct {
-		events    []event
-		wantSpent bool
+		events   []event
+		wantLost bool
 	}{
-		"its drain is not finished":     {[]event{spendCanary}, false},
-		"it is gone":                    {[]event{spendCanary, terminate("a")}, true},
-		"its successor was removed":     {[]event{spendCanary, terminate("a"), launch("c", "new"), terminate("c"), unrelatedCommit}, true},
-		"its successor has worked":      {[]event{spendCanary, terminate("a"), launch("c", "new"), join("c"), terminate("c")}, false},
-		"it was Ready only briefly":     {[]event{spendCanary, terminate("a"), launch("unvalidated", "new"), join("unvalidated")}, false},
-		"its network plugin crashes":    {[]event{spendCanary, terminate("a"), launch("unvalidated", "new"), crashPlugin, join("unvalidated")}, true},
-		"a fix has its own canary":      {[]event{spendCanary, terminate("a"), commit("newer")}, false},
+		"its drain is not finished":     {[]event{recordCanary}, false},
+		"it is gone":                    {[]event{recordCanary, terminate("a")}, true},
+		"its successor was removed":     {[]event{recordCanary, terminate("a"), launch("c", "new"), terminate("c"), unrelatedCommit}, true},
+		"its successor has worked":      {[]event{recordCanary, terminate("a"), launch("c", "new"), join("c"), terminate("c")}, false},
+		"it was Ready only briefly":     {[]event{recordCanary, terminate("a"), launch("unvalidated", "new"), join("unvalidated")}, false},
+		"its network plugin crashes":    {[]event{recordCanary, terminate("a"), launch("unvalidated", "new"), crashPlugin, join("unvalidated")}, true},
+		"a fix has its own canary":      {[]event{recordCanary, terminate("a"), commit("newer")}, false},
 		"an autoscaler removed the old": {[]event{terminate("a")}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := play(t, append([]event{roll}, tc.events...)...)
 
-			if got := c.in.Limits.Groups[nodes].CanarySpent; got != tc.wantSpent {
-				t.Errorf("CanarySpent = %t, want %t", got, tc.wantSpent)
+			if got := c.in.Limits.Groups[nodes].CanaryLost; got != tc.wantLost {
+				t.Errorf("CanaryLost = %t, want %t", got, tc.wantLost)
 			}
 		})
 	}

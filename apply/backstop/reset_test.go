@@ -40,31 +40,31 @@ func loseRecord(c *cluster) {
 
 func TestWhatResetsTheLimitsOfAnUnprovenTemplate(t *testing.T) {
 	// The template has cost one node and ten minutes, and its instance is gone.
-	tried := []event{roll, spendCanary, terminate("a"), launch("c", "new"), after(10), terminate("c")}
+	tried := []event{roll, recordCanary, terminate("a"), launch("c", "new"), after(10), terminate("c")}
 
 	tests := []struct {
-		name      string
-		events    []event
-		wantSpent bool
-		wantUsed  time.Duration
+		name     string
+		events   []event
+		wantLost bool
+		wantUsed time.Duration
 	}{
 		{
-			name:      "another client's old template only stops the clock",
-			events:    []event{undoTemplate, after(60), roll},
-			wantSpent: true,
-			wantUsed:  10 * time.Minute,
+			name:     "another client's old template only stops the clock",
+			events:   []event{undoTemplate, after(60), roll},
+			wantLost: true,
+			wantUsed: 10 * time.Minute,
 		},
 		{
-			name:      "a working node of the old template proves nothing",
-			events:    []event{undoTemplate, launch("d", "old"), join("d"), roll},
-			wantSpent: true,
-			wantUsed:  10 * time.Minute,
+			name:     "a working node of the old template proves nothing",
+			events:   []event{undoTemplate, launch("d", "old"), join("d"), roll},
+			wantLost: true,
+			wantUsed: 10 * time.Minute,
 		},
 		{
-			name:      "the tags are recovered from the record",
-			events:    []event{loseTags, roll},
-			wantSpent: true,
-			wantUsed:  10 * time.Minute,
+			name:     "the tags are recovered from the record",
+			events:   []event{loseTags, roll},
+			wantLost: true,
+			wantUsed: 10 * time.Minute,
 		},
 		{
 			name:   "a commit to the group resets both",
@@ -76,10 +76,10 @@ func TestWhatResetsTheLimitsOfAnUnprovenTemplate(t *testing.T) {
 			c := play(t, slices.Concat(tried, test.events)...)
 
 			limits := c.in.Limits.Groups[nodes]
-			if limits.CanarySpent != test.wantSpent {
-				t.Errorf("CanarySpent = %t, want %t", limits.CanarySpent, test.wantSpent)
+			if limits.CanaryLost != test.wantLost {
+				t.Errorf("CanaryLost = %t, want %t", limits.CanaryLost, test.wantLost)
 			}
-			if used := c.now.Sub(c.statuses[nodes].Trial.ReadySince(c.now)); used != test.wantUsed {
+			if used := c.now.Sub(c.statuses[nodes].BootCanary.ReadySince(c.now)); used != test.wantUsed {
 				t.Errorf("the template has used %s, want %s", used, test.wantUsed)
 			}
 		})

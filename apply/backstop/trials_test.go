@@ -30,7 +30,7 @@ func TestTheTimeLimitBelongsToTheTemplate(t *testing.T) {
 		"a node has worked":                  {[]event{after(10), join("c"), terminate("c"), another, after(4)}, 4},
 		"a fix starts again":                 {[]event{after(10), commit("newer"), roll, launch("d", "newer"), after(4)}, 4},
 		"the group wants no instance":        {[]event{after(2), scaleIn, after(60), another, after(4)}, 6},
-		"it has given up a node for one":     {[]event{spendCanary, after(2), scaleIn, after(60)}, 62},
+		"it has given up a node for one":     {[]event{recordCanary, after(2), scaleIn, after(60)}, 62},
 		"the API was down":                   {[]event{api(errors.New("down")), after(60), api(nil), after(4)}, 4},
 		"the predecessor has the volume":     {[]event{volumeOn("a"), after(60)}, 0},
 		"it has released the volume":         {[]event{volumeOn("a"), after(60), volumeOn("c"), after(4)}, 4},
@@ -40,7 +40,7 @@ func TestTheTimeLimitBelongsToTheTemplate(t *testing.T) {
 			c := play(t, append([]event{roll, terminate("a"), launch("c", "new")}, tc.events...)...)
 
 			newest := c.instances[len(c.instances)-1]
-			if got := c.now.Sub(c.in.Statuses[nodes].Trial.ReadySince(newest.Launched)); got != tc.want*time.Minute {
+			if got := c.now.Sub(c.in.Statuses[nodes].BootCanary.ReadySince(newest.Launched)); got != tc.want*time.Minute {
 				t.Errorf("%s count against %s, want %d minutes", got, newest.ID, tc.want)
 			}
 		})

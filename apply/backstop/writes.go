@@ -52,7 +52,7 @@ func (r Record) AdmitWrite(in input.Cluster, act action.Action) condition.Condit
 
 	write := r.findPendingWrite(change)
 	hasWritesLeft := slices.ContainsFunc(fields, func(field string) bool { return write.Counts[field] < maxWrites })
-	isReadStale := latestVersion(in.Bindings, change.Ref) < write.Version && !write.hasSettled(in.At)
+	isReadStale := latestVersion(in.Bindings, change.Ref) < write.Version && !write.mustBeVisible(in.At)
 	if hasWritesLeft && !isReadStale {
 		return condition.Condition{}
 	}
@@ -146,7 +146,7 @@ func (r Record) findIneffectiveWrite(in input.Cluster, change diff.Change) (Stop
 	var differences []string
 	for _, field := range slices.Sorted(maps.Keys(write.Counts)) {
 		isProven := readsOwnVersion && field != wholeResource && !strings.HasPrefix(field, "tags")
-		isUsedUp := write.Counts[field] >= maxWrites && write.hasSettled(in.At)
+		isUsedUp := write.Counts[field] >= maxWrites && write.mustBeVisible(in.At)
 		if isProven || isUsedUp {
 			differences = append(differences, describeDifference(change, field))
 		}
@@ -170,8 +170,8 @@ func (r Record) findIneffectiveWrite(in input.Cluster, change diff.Change) (Stop
 	return Stop{Ref: change.Ref, Reason: reason, Retry: retry}, true
 }
 
-// hasSettled reports whether AWS's reads must have caught up with the write.
-func (w Write) hasSettled(now time.Time) bool { return now.Sub(w.Since) >= creation.MaxLag }
+// mustBeVisible reports whether AWS's reads must have caught up with the write.
+func (w Write) mustBeVisible(now time.Time) bool { return now.Sub(w.Since) >= creation.MaxLag }
 
 // describeDifference says how a field, or the whole resource, differs from what was written.
 func describeDifference(change diff.Change, path string) string {

@@ -35,7 +35,7 @@ func TestNext(t *testing.T) {
 	alarm := func(in *Input) { in.Current.Etcd[0].NoSpace = []uint64{1} }
 	down := func(in *Input) { in.Current.Etcd[0].Members[2].Health = topology.MemberUnhealthy }
 	unknown := func(in *Input) { in.Current.Etcd[0].Members[2].Health = topology.MemberUnknown }
-	frozen := func(in *Input) { in.Policy.Hold.MessageID = condition.EnvironmentFrozen }
+	frozen := func(in *Input) { in.Policy.Blocker.MessageID = condition.EnvironmentFrozen }
 	for name, c := range map[string]struct {
 		file, used int64
 		changes    []change

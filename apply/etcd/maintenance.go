@@ -48,8 +48,8 @@ type Progress struct {
 	// HadAlarm is set if the cluster had the alarm NOSPACE before the first task.
 	HadAlarm bool
 	Tried    []Task
-	// Obstacle is why the last task was not done.
-	Obstacle condition.Condition
+	// Blocker is why the last task was not done.
+	Blocker condition.Condition
 }
 
 func (p Progress) hasTried(operation string) bool {
@@ -61,8 +61,8 @@ func Next(in Input, etcd string, done Progress) Task {
 	if done.HadAlarm {
 		return repairNoSpace(in, etcd, done)
 	}
-	if done.Obstacle.IsSet() {
-		return Task{Reason: done.Obstacle}
+	if done.Blocker.IsSet() {
+		return Task{Reason: done.Blocker}
 	}
 
 	report := in.Current.EtcdReport(etcd)
@@ -130,8 +130,8 @@ func nextToDefragment(report etcdstatus.Report, isDue func(member string) bool) 
 // no rollout may be in progress, all nodes must be ready, and every etcd cluster must keep its quorum without the member's node.
 func (in Input) mayDefragment(etcd, member string) condition.Condition {
 	current := in.Current
-	if in.Policy.Hold.IsSet() {
-		return in.Policy.Hold
+	if in.Policy.Blocker.IsSet() {
+		return in.Policy.Blocker
 	}
 
 	for group := range in.Facts.Marks {

@@ -17,7 +17,7 @@ import (
 func repairNoSpace(in Input, etcd string, done Progress) Task {
 	disarmed := condition.Of(condition.EtcdDisarmed, "etcd", etcd)
 	if done.hasTried(Disarm) {
-		return Task{Reason: condition.First(done.Obstacle, disarmed)}
+		return Task{Reason: condition.First(done.Blocker, disarmed)}
 	}
 
 	report := in.Policy.withQuotas(in.Current.EtcdReport(etcd))
@@ -32,7 +32,7 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 	case len(report.NoSpace) > 0 && allMembersHaveSpace(report):
 		return Task{Operation: Disarm, Phase: disruption.Repair, Reason: disarmed}
 	case raisesQuota:
-		return Task{Reason: in.awaitRoute()}
+		return Task{Reason: in.checkRoute()}
 	case task.Reason.IsSet():
 		return Task{Reason: task.Reason.Prefix("etcd " + etcd + " rejects writes (NOSPACE): ")}
 	}
@@ -44,8 +44,8 @@ const freedPercent = 50
 
 // reclaimSpace compacts the etcd cluster, and then defragments the members that would shrink.
 func reclaimSpace(in Input, report etcdstatus.Report, done Progress, raisesQuota bool) Task {
-	if done.Obstacle.IsSet() {
-		return Task{Reason: done.Obstacle}
+	if done.Blocker.IsSet() {
+		return Task{Reason: done.Blocker}
 	}
 	if done.hasTried(Compact) {
 		return defragmentNext(report, done, isWorthDefragmenting, in.mayDefragmentFull)
@@ -70,11 +70,11 @@ func MayReplaceReadOnly(in Input) condition.Condition {
 			return reason
 		}
 	}
-	return in.awaitRoute()
+	return in.checkRoute()
 }
 
-// awaitRoute returns a condition if the new nodes of a full etcd cluster could not be reached, and otherwise zero.
-func (in Input) awaitRoute() condition.Condition {
+// checkRoute returns a condition if the new nodes of a full etcd cluster could not be reached, and otherwise zero.
+func (in Input) checkRoute() condition.Condition {
 	if len(in.Unrouted) == 0 {
 		return condition.Condition{}
 	}

@@ -14,8 +14,8 @@ type MaintenancePolicy struct {
 	Threshold int
 	// Scheduled is set while a scheduled defragmentation is due.
 	Scheduled bool
-	// Hold is why no routine defragmentation may start, such as a closed maintenance window.
-	Hold condition.Condition
+	// Blocker is why no routine defragmentation may start, such as a closed maintenance window.
+	Blocker condition.Condition
 	// Quotas are the quotas from the manifests in bytes, by etcd cluster. A missing entry means [etcdstatus.DefaultQuota].
 	Quotas map[string]int64
 	// Compacted is how many bytes were in use after the last compaction, by etcd cluster, where that is known.

@@ -247,9 +247,9 @@ type Wait struct {
 	Limit time.Duration
 }
 
-// Settle closes the entries of the workloads that have recovered, and records the damage of the others. The time limit of that does
+// CloseRecovered closes the entries of the workloads that have recovered, and records the damage of the others. The time limit of that does
 // not begin again with a commit or a retry: those give a rollout another chance, and give the workload no pod.
-func (l *Ledger) Settle(waitFor func(id string) Wait) {
+func (l *Ledger) CloseRecovered(waitFor func(id string) Wait) {
 	draining := l.WorkloadsOn(func(node kube.Node) bool { return !node.Draining.IsZero() })
 
 	for id, entry := range l.entries {

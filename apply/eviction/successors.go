@@ -52,8 +52,8 @@ func (l *Ledger) ReopenFailing() map[string]health.Failure {
 	return failures
 }
 
-// ListStrays describes the failing pods of evicted workloads that no drain answers for, sorted.
-func (l *Ledger) ListStrays() (strays []string) {
+// ListUnrelatedFailures describes the failing pods of evicted workloads that no drain answers for, sorted.
+func (l *Ledger) ListUnrelatedFailures() (unrelated []string) {
 	for id, entry := range l.entries {
 		if entry.Ready == 0 || entry.Baseline != nil {
 			continue
@@ -63,13 +63,13 @@ func (l *Ledger) ListStrays() (strays []string) {
 		for _, pod := range l.Workloads[id].Failing {
 			isSuccessor := slices.ContainsFunc(successors, func(other kube.Pod) bool { return other.Name == pod.Name })
 			if !isSuccessor && !pod.Starting {
-				strays = append(strays, health.PodFailure(pod, topology.Instance{}).Summary.Short)
+				unrelated = append(unrelated, health.PodFailure(pod, topology.Instance{}).Summary.Short)
 			}
 		}
 	}
 
-	slices.Sort(strays)
-	return strays
+	slices.Sort(unrelated)
+	return unrelated
 }
 
 // expectSuccessors returns an entry by which the drains answer for the pods that a workload gets from now on.

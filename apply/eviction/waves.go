@@ -13,8 +13,8 @@ type Request struct {
 	Node string
 	// IsRemoval is set for a scale-down or a rollback.
 	IsRemoval bool
-	// AwaitsFix reports whether this drain is part of a fix that has yet to reach a node. It does not wait for the pods that fail there.
-	AwaitsFix func(Node) bool
+	// IsYetToFix reports whether this drain is part of a fix that has yet to reach a node. It does not wait for the pods that fail there.
+	IsYetToFix func(Node) bool
 	// CannotWait reports whether the successors of a pod need room that only the end of this drain can bring.
 	CannotWait func(kube.Pod) bool
 }
@@ -119,7 +119,7 @@ func (l *Ledger) exceedsWave(pod kube.Pod, drain Request) bool {
 
 	missing := min(needed-staying, l.countOwed(id, before)+leaving)
 	for _, failing := range pods.Failing {
-		if drain.AwaitsFix(l.Nodes[failing.Node]) {
+		if drain.IsYetToFix(l.Nodes[failing.Node]) {
 			missing--
 		}
 	}

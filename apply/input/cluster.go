@@ -60,8 +60,8 @@ type Cluster struct {
 	Created creation.Log
 	Limits  Limits
 
-	// Fates says what the target's plan does with each instance, by ID. [Cluster.WithMode] sets it.
-	Fates map[string]groupstatus.Fate
+	// Dispositions says what the target's plan does with each instance, by ID. [Cluster.WithMode] sets it.
+	Dispositions map[string]groupstatus.Disposition
 	// Statuses and Machines, by instance ID, are set by [Cluster.WithStatuses]. rollout.Advance adds its validation to Machines, and
 	// sets Validations.
 	Statuses    groupstatus.ByGroup

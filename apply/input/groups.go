@@ -50,7 +50,7 @@ type Group struct {
 	// HasForeignTemplate is set if another client has replaced the template that the rollout wrote.
 	HasForeignTemplate bool
 	Health             Validation
-	Trial              groupstatus.Trial
+	BootCanary         groupstatus.BootCanary
 	Limits             GroupLimits
 }
 
@@ -70,9 +70,9 @@ type Validation struct {
 	Workload     string
 	HasRecovered bool
 
-	// Damaged has the IDs of the workers of an earlier commit that a later one reverts or fixes, and Failed those of the old workers
+	// Superseded has the IDs of the workers of an earlier commit that a later one reverts or fixes, and Failed those of the old workers
 	// that are down. HasFailingTemplate is set if the latter point to their launch template.
-	Damaged, Failed    []string
+	Superseded, Failed []string
 	HasFailingTemplate bool
 }
 
@@ -81,7 +81,7 @@ func (g Group) ReadyLimit() time.Duration { return cmp.Or(g.ReadyWithin, topolog
 
 // IsLate reports whether a new instance with this launch time should be ready by now.
 func (g Group) IsLate(launched time.Time) bool {
-	return groupstatus.IsLate(g.Trial.ReadySince(launched), g.ReadyLimit(), g.Now)
+	return groupstatus.IsLate(g.BootCanary.ReadySince(launched), g.ReadyLimit(), g.Now)
 }
 
 // IsTemplateUnproven reports whether the group launches a new launch template version whose rollout has not succeeded yet.
@@ -97,7 +97,7 @@ func (g Group) FailedValidation() bool { return g.Marks.IsHalted && g.Health.Rol
 func (g Group) LaunchDeadline() time.Time {
 	since := g.Launch.Since
 	if g.Launch.MayBeOlder {
-		since = g.Trial.WrittenAt
+		since = g.BootCanary.WrittenAt
 	}
 	return laterOf(since, g.Marks.RolledFrom.At).Add(g.ReadyLimit())
 }
@@ -124,7 +124,7 @@ func (in Cluster) DetailsOf(group topology.Ref) actual.GroupDetails {
 // failed, or has produced no node.
 func (in Cluster) HasCanceledLaunch(group topology.Ref) bool {
 	details := in.Groups[group]
-	hasFailed := details.LastLaunch().Failure != "" || (details.Err == nil && in.Statuses[group].Trial.IsCanaryLate(in.At))
+	hasFailed := details.LastLaunch().Failure != "" || (details.Err == nil && in.Statuses[group].BootCanary.ExceedsJoinTime(in.At))
 	return hasFailed && details.Desired < in.askedCapacity(group)
 }
 
@@ -173,7 +173,7 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup) Group {
 		HasNewerTemplate:   in.HasNewerTemplate(ref),
 		HasForeignTemplate: in.hasForeignTemplate(have, marks.RolledFrom),
 		Health:             validation,
-		Trial:              in.Statuses[ref].Trial,
+		BootCanary:         in.Statuses[ref].BootCanary,
 		Limits:             in.Limits.Groups[ref],
 	}
 }

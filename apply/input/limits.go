@@ -23,8 +23,8 @@ type Limits struct {
 
 // GroupLimits bound the disruption that one change causes in a group.
 type GroupLimits struct {
-	// CanarySpent is set if the group has lost a working node, and no new node has worked since. It may lose no other.
-	CanarySpent bool
+	// CanaryLost is set if the group has lost a working node, and no new node has worked since. It may lose no other.
+	CanaryLost bool
 	// Capacity is how many workers the rollout must leave the group with, or zero outside a rollout. It exceeds the desired
 	// capacity only if that was lowered after a failed launch, or to zero while the canary was late.
 	Capacity int
@@ -32,10 +32,10 @@ type GroupLimits struct {
 	NoRollback condition.Condition
 }
 
-// IsSetAside reports whether the step of a resource has reached a limit, or depends on one that has. It may wait for days, so
+// IsSkipped reports whether the step of a resource has reached a limit, or depends on one that has. It may wait for days, so
 // nothing else should wait for it.
-func (t Target) IsSetAside(ref topology.Ref) bool {
-	return t.StepOf(ref).SetAside
+func (t Target) IsSkipped(ref topology.Ref) bool {
+	return t.StepOf(ref).Skipped
 }
 
 // ProgressLimit returns how long the work may go without progress. It is the longest limit among the groups, because any step may be

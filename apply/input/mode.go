@@ -41,7 +41,7 @@ func (in Cluster) WithMode(mode Mode) Cluster {
 		in.Target = in.inFlightTarget()
 	}
 
-	in.Fates = ListFates(in.Plan, in.Instances)
+	in.Dispositions = ListDispositions(in.Plan, in.Instances)
 	return in
 }
 

@@ -15,9 +15,9 @@ func (in Cluster) RequireKubernetes(group topology.InstanceGroup) condition.Cond
 	return condition.Of(condition.DrainNeedsKubernetes, "group", group.Ref())
 }
 
-// AwaitNodes returns a wait if there is access to Kubernetes, and yet the group's nodes are unknown. Each of its instances would seem
+// CheckNodesKnown returns a wait if there is access to Kubernetes, and yet the group's nodes are unknown. Each of its instances would seem
 // never to have joined, and so to need no drain.
-func (in Cluster) AwaitNodes(group topology.InstanceGroup) condition.Condition {
+func (in Cluster) CheckNodesKnown(group topology.InstanceGroup) condition.Condition {
 	nodes := in.Kubernetes.Nodes
 	switch {
 	case !nodes.HasAccess, group.InstanceRole() == topology.Bastion:
@@ -46,7 +46,7 @@ func (in Cluster) IsHarmful(instance topology.Instance) bool {
 func (in Cluster) ListNodesToAvoid() (ids []string) {
 	replacesStale := in.Mode.AppliesPlan() && !in.Halt().IsSet()
 	for _, instance := range in.Instances {
-		isStale := replacesStale && in.PredatesRestore(instance) && (in.Fates[instance.ID].IsOld() || in.Plan.IsHeld(instance))
+		isStale := replacesStale && in.PredatesRestore(instance) && (in.Dispositions[instance.ID].IsOld() || in.Plan.IsHeld(instance))
 		if isStale || in.IsHarmful(instance) {
 			ids = append(ids, instance.ID)
 		}
@@ -54,22 +54,22 @@ func (in Cluster) ListNodesToAvoid() (ids []string) {
 	return ids
 }
 
-// ListFates returns [Cluster.Fates] for a plan.
-func ListFates(plan diff.Plan, instances []topology.Instance) map[string]groupstatus.Fate {
-	fates := map[string]groupstatus.Fate{}
+// ListDispositions returns [Cluster.Dispositions] for a plan.
+func ListDispositions(plan diff.Plan, instances []topology.Instance) map[string]groupstatus.Disposition {
+	dispositions := map[string]groupstatus.Disposition{}
 	for _, instance := range instances {
 		if instance.Role == topology.ControlPlane && plan.ReplacesMembersOf(instance.Group) {
-			fates[instance.ID] = groupstatus.ReplaceMembers
+			dispositions[instance.ID] = groupstatus.ReplaceMembers
 		}
 	}
 
 	for _, change := range plan.Changes {
 		for _, old := range change.Old {
-			fates[old.ID] = groupstatus.Replace
+			dispositions[old.ID] = groupstatus.Replace
 			if old.Surplus {
-				fates[old.ID] = groupstatus.Remove
+				dispositions[old.ID] = groupstatus.Remove
 			}
 		}
 	}
-	return fates
+	return dispositions
 }

@@ -12,28 +12,28 @@ import (
 func (in Cluster) Admit(action admission.Action, group topology.Ref) condition.Condition {
 	change := in.Plan.Change(group)
 	change.Ref = group // the plan may have no change for it
-	return in.ObstaclesTo(change).Admit(action)
+	return in.ListBlockers(change).Admit(action)
 }
 
-// ObstaclesTo returns all that stands in the way of a change.
-func (in Cluster) ObstaclesTo(change diff.Change) admission.Obstacles {
-	obstacles := in.listHalts(change)
-	obstacles[admission.Limit] = in.Limits.Stopped[change.Ref]
-	obstacles[admission.Skew] = awaitSkew(in, change)
+// ListBlockers returns all that stands in the way of a change.
+func (in Cluster) ListBlockers(change diff.Change) admission.Blockers {
+	blockers := in.listHalts(change)
+	blockers[admission.Limit] = in.Limits.Stopped[change.Ref]
+	blockers[admission.Skew] = checkSkew(in, change)
 
 	if in.Paused.Is(condition.Paused) {
-		obstacles[admission.Pause] = in.Paused
+		blockers[admission.Pause] = in.Paused
 	} else {
-		obstacles[admission.Window] = in.Paused
+		blockers[admission.Window] = in.Paused
 	}
 
 	if !in.RestoreStep.IsZero() && len(topology.ActiveInstances(change.Ref, in.Instances)) > 0 {
-		obstacles[admission.Restore] = condition.Of(condition.BehindStep, "step", in.RestoreStep)
+		blockers[admission.Restore] = condition.Of(condition.BehindStep, "step", in.RestoreStep)
 	}
-	return obstacles
+	return blockers
 }
 
-func (in Cluster) listHalts(change diff.Change) (halts admission.Obstacles) {
+func (in Cluster) listHalts(change diff.Change) (halts admission.Blockers) {
 	for _, group := range in.ListHalted() {
 		halt := in.HaltOf(group)
 		halts[admission.ClusterHalt] = condition.First(halts[admission.ClusterHalt], halt)
@@ -54,7 +54,7 @@ func (in Cluster) listHalts(change diff.Change) (halts admission.Obstacles) {
 
 // ClassifyRoll returns the first action that the rollout of a group needs now. For workers whose template is written, that is to finish
 // the drains in progress.
-func (in Cluster) ClassifyRoll(group topology.AutoScalingGroup, from groupstatus.WayBack) admission.Action {
+func (in Cluster) ClassifyRoll(group topology.AutoScalingGroup, from groupstatus.RollbackPoint) admission.Action {
 	ref := group.Ref()
 	isControlPlane := group.Role == topology.ControlPlane
 	if in.Plan.Change(ref).ChangesTemplateVersion() && (isControlPlane || !from.IsSet()) {
@@ -74,7 +74,7 @@ func (in Cluster) ClassifyRoll(group topology.AutoScalingGroup, from groupstatus
 // isAboutToRoll reports whether the plan replaces the group's instances, and nothing blocks that.
 func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks groupstatus.Marks) bool {
 	ref := group.Ref()
-	if in.IsSetAside(ref) || in.Admit(in.ClassifyRoll(group, marks.RolledFrom), ref).IsSet() {
+	if in.IsSkipped(ref) || in.Admit(in.ClassifyRoll(group, marks.RolledFrom), ref).IsSet() {
 		return false
 	}
 

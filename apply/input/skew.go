@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// awaitSkew is the only check that keeps a worker group or a node pool from getting a version of Kubernetes, or a new CA, before
+// checkSkew is the only check that keeps a worker group or a node pool from getting a version of Kubernetes, or a new CA, before
 // all API servers have it. It holds for urgent changes too.
-func awaitSkew(in Cluster, change diff.Change) condition.Condition {
+func checkSkew(in Cluster, change diff.Change) condition.Condition {
 	boot, found := findWorkerBootChange(change)
 	if !found {
 		return condition.Condition{}

@@ -16,8 +16,8 @@ type Stored struct {
 	IsLost bool
 	// IsValidated reports whether the instance with this ID has passed the rollout's validation, or needs none.
 	IsValidated func(id string) bool
-	// IsCanarySpent computes [GroupLimits.CanarySpent].
-	IsCanarySpent func(Cluster, topology.Ref) bool
+	// IsCanaryLost computes [GroupLimits.CanaryLost].
+	IsCanaryLost func(Cluster, topology.Ref) bool
 }
 
 // WithStatuses returns the input with the status of each group, advanced by its observation.
@@ -47,7 +47,7 @@ func (in Cluster) observeGroup(group topology.AutoScalingGroup, stored Stored) g
 	ref := group.Ref()
 	previous := stored.Statuses[ref]
 	members := in.ListMembers(ref)
-	hasGivenUpNode := in.Mode.AppliesPlan() && stored.IsCanarySpent(in, ref)
+	hasGivenUpNode := in.Mode.AppliesPlan() && stored.IsCanaryLost(in, ref)
 
 	isConfirmed := in.Mode.AppliesPlan() && RetryLostAttempt(in.Confirmations, previous).Confirmed
 	mayBeLost := stored.IsLost || (!previous.LostAt.IsZero() && !isConfirmed)
@@ -59,7 +59,7 @@ func (in Cluster) observeGroup(group topology.AutoScalingGroup, stored Stored) g
 		IsRolledBack:   in.IsRolledBack(ref),
 		Members:        members,
 		AwaitsInstance: len(members) < in.Facts.Desired[ref] || hasGivenUpNode,
-		CannotJoin:     in.cannotJoin(group, previous.Trial),
+		CannotJoin:     in.cannotJoin(group, previous.BootCanary),
 		IsUnobserved:   in.Health == nil,
 		EndedHalt:      in.EndedHalts[ref],
 		IsRecordLost:   stored.IsLost,
@@ -167,7 +167,7 @@ func (in Cluster) hasReadyNode(instance topology.Instance) bool {
 }
 
 // cannotJoin reports whether something other than its template keeps a new node of the group from working.
-func (in Cluster) cannotJoin(group topology.AutoScalingGroup, trial groupstatus.Trial) bool {
+func (in Cluster) cannotJoin(group topology.AutoScalingGroup, canary groupstatus.BootCanary) bool {
 	switch {
 	case in.Health == nil:
 		return false
@@ -176,24 +176,24 @@ func (in Cluster) cannotJoin(group topology.AutoScalingGroup, trial groupstatus.
 	case group.Role != topology.ControlPlane:
 		return in.Kubernetes.Nodes.Err != nil
 	}
-	return in.Groups[group.Ref()].ZoneDown || in.hasVolumeOnPredecessor(group, trial)
+	return in.Groups[group.Ref()].ZoneDown || in.hasVolumeOnPredecessor(group, canary)
 }
 
 // hasVolumeOnPredecessor reports whether an earlier instance still has one of the group's etcd volumes. The canary's own instances
 // do not count. Otherwise each recycled one would start the time limit again.
-func (in Cluster) hasVolumeOnPredecessor(group topology.AutoScalingGroup, trial groupstatus.Trial) bool {
+func (in Cluster) hasVolumeOnPredecessor(group topology.AutoScalingGroup, canary groupstatus.BootCanary) bool {
 	node := in.Health.Node(group.Ref())
 
-	hasBegun := !trial.Since.IsZero() && trial.Template == group.Template
-	isOnTrial := map[string]bool{}
+	hasBegun := !canary.Since.IsZero() && canary.Template == group.Template
+	isCanary := map[string]bool{}
 	for _, instance := range in.Instances {
-		isOnTrial[instance.ID] = instance.Template == trial.Template && hasBegun && !instance.Launched.Before(trial.Since)
+		isCanary[instance.ID] = instance.Template == canary.Template && hasBegun && !instance.Launched.Before(canary.Since)
 	}
-	isOnTrial[node.Instance] = true
+	isCanary[node.Instance] = true
 
 	for _, member := range node.Members {
 		for _, attachment := range in.Health.AWS.Volumes[member.Volume].Attachments {
-			if !isOnTrial[attachment.Instance] {
+			if !isCanary[attachment.Instance] {
 				return true
 			}
 		}

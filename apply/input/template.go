@@ -43,7 +43,7 @@ func (in Cluster) MaySwitchEarly(group topology.Ref, state GroupState) bool {
 		return false
 	}
 
-	// A halt takes the right to go first away. Any other obstacle only delays the write.
+	// A halt takes the right to go first away. Any other blocker only delays the write.
 	halts := in.listHalts(change)
 	if state == Failing {
 		return !halts.Admit(admission.Fix).IsSet()
@@ -138,7 +138,7 @@ func (in Cluster) CommittedGroup(ref topology.Ref) topology.AutoScalingGroup {
 }
 
 // hasForeignTemplate reports whether a rolling group launches something other than its rollout has written.
-func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from groupstatus.WayBack) bool {
+func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from groupstatus.RollbackPoint) bool {
 	// A digest names the image as the manifests do, so it can only be compared while they still ask for the same.
 	isComparable := from.Digest != "" && from.Digest == in.CommittedGroup(have.Ref()).Template
 

@@ -53,7 +53,7 @@ type Result struct {
 	Verdict *quorum.Verdict
 	// Acted reports that something was changed.
 	Acted bool
-	// Terminated reports that the last move has succeeded.
+	// Terminated reports that the last action has succeeded.
 	Terminated bool
 }
 
@@ -69,11 +69,11 @@ func (c ControlPlane) Replace(ctx context.Context, status health.ControlPlane, a
 
 	old, _ := c.Input.OutdatedInstance(ref)
 	work := &replacer{ControlPlane: c, group: a.Group, update: a.Update}
-	err := work.run(ctx, status, old.ID, a.Hold)
+	err := work.run(ctx, status, old.ID, a.Blocker)
 	return work.result, err
 }
 
-// ReplaceBroken terminates a broken node with the moves of a rollout, as far as they are still possible. record is carried out
+// ReplaceBroken terminates a broken node with the actions of a rollout, as far as they are still possible. record is carried out
 // just before the termination.
 func (c ControlPlane) ReplaceBroken(
 	ctx context.Context,
@@ -103,13 +103,13 @@ type Removal struct {
 }
 
 // Remove takes the node of a group out of service as a rollout does, and then calls remove in place of terminating it. Each AWS
-// call in remove that can remove capacity is allowed only if the quorum gate still agrees. While hold is set, the node stays in
+// call in remove that can remove capacity is allowed only if the quorum gate still agrees. While blocker is set, the node stays in
 // service or returns to it.
 func (c ControlPlane) Remove(
 	ctx context.Context,
 	status health.ControlPlane,
 	group topology.AutoScalingGroup,
-	hold condition.Condition,
+	blocker condition.Condition,
 	remove func(context.Context, Removal) error,
 ) (Result, error) {
 	work := &replacer{
@@ -118,7 +118,7 @@ func (c ControlPlane) Remove(
 		remove:       remove,
 		facts:        Replacement{GroupUpdated: true}, // the group is changed only after its instance is gone
 	}
-	err := work.run(ctx, status, status.Node(group.Ref()).Instance, hold)
+	err := work.run(ctx, status, status.Node(group.Ref()).Instance, blocker)
 	return work.result, err
 }
 
@@ -161,7 +161,7 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.C
 		}
 
 		mayStayOut := working.IsZero() || working == node.Group
-		if c.awaitsReplacement(node) && mayStayOut {
+		if c.isToBeReplaced(node) && mayStayOut {
 			continue
 		}
 
@@ -172,10 +172,10 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.C
 	return nil
 }
 
-// awaitsReplacement reports whether a rollout, a repair or a member replacement is still to remove the node's instance.
-func (c ControlPlane) awaitsReplacement(node health.Node) bool {
+// isToBeReplaced reports whether a rollout, a repair or a member replacement is still to remove the node's instance.
+func (c ControlPlane) isToBeReplaced(node health.Node) bool {
 	old, found := c.Input.OutdatedInstance(node.Group)
-	if found && old.ID == node.Instance && !c.Input.IsSetAside(node.Group) {
+	if found && old.ID == node.Instance && !c.Input.IsSkipped(node.Group) {
 		return true
 	}
 	return slices.Contains(c.Broken, node.Group) || c.Input.Plan.ReplacesMembersOf(node.Group)

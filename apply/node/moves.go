@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// executeMove performs one action of a node's replacement, such as a snapshot, a drain or the termination, and records its effect
+// execute performs one action of a node's replacement, such as a snapshot, a drain or the termination, and records its effect
 // in r.facts.
-func (r *replacer) executeMove(ctx context.Context, verb Verb) error {
+func (r *replacer) execute(ctx context.Context, verb Verb) error {
 	switch verb {
-	case TakeBackup:
-		return r.takeBackups(ctx)
+	case TakeSnapshot:
+		return r.takeSnapshots(ctx)
 	case UpdateGroup:
 		return r.updateGroup(ctx)
 	case MarkLeaving:
@@ -32,9 +32,9 @@ func (r *replacer) executeMove(ctx context.Context, verb Verb) error {
 	case TransferLeadership:
 		r.facts.TransferAttempted = true
 		return r.transferLeadership(ctx)
-	case RecheckGate:
+	case CheckAgain:
 		// Draining takes minutes, in which another instance may have failed.
-		r.facts.GateRechecked = true
+		r.facts.CheckedAgain = true
 		if err := RequireLaunchable(ctx, r.Reader, r.Input.Bindings, r.group); err != nil {
 			return err
 		}
@@ -93,8 +93,8 @@ func (r *replacer) updateGroup(ctx context.Context) error {
 	return r.update.Err()
 }
 
-// takeBackups starts a snapshot for each etcd cluster that has no recent or pending one, and prunes old snapshots.
-func (r *replacer) takeBackups(ctx context.Context) error {
+// takeSnapshots starts a snapshot for each etcd cluster that has no recent or pending one, and prunes old snapshots.
+func (r *replacer) takeSnapshots(ctx context.Context) error {
 	for i := range r.facts.Backups {
 		backup := &r.facts.Backups[i]
 		if !canStart(*backup) {
@@ -133,7 +133,7 @@ func (r *replacer) registerDuringDrain(ctx context.Context) error {
 	if err := r.register(ctx, r.node); err != nil {
 		return err
 	}
-	return r.waitError(r.facts.Node.RemainingPods)
+	return r.errorFor(r.facts.Node.RemainingPods)
 }
 
 // drainNode evicts the pods that can be evicted now. If the cluster is paused and the drain of a rollout is blocked or overdue,

@@ -50,8 +50,8 @@ type Replacement struct {
 	Balancers []health.Balancer
 	Node      Node
 
-	// The actions that this reconcile has executed: UpdateGroup, TransferLeadership, RecheckGate and Terminate. They are not persisted.
-	GroupUpdated, TransferAttempted, GateRechecked, Terminated bool
+	// The actions that this reconcile has executed: UpdateGroup, TransferLeadership, CheckAgain and Terminate. They are not persisted.
+	GroupUpdated, TransferAttempted, CheckedAgain, Terminated bool
 }
 
 // A Transfer is the state of moving etcd leadership off an instance. The zero value allows an attempt now.
@@ -78,8 +78,8 @@ type Verb string
 
 // The verbs, in the order in which they are used.
 const (
-	// TakeBackup takes a snapshot of the etcd clusters that lack one.
-	TakeBackup Verb = "snapshot"
+	// TakeSnapshot takes a snapshot of the etcd clusters that lack one.
+	TakeSnapshot Verb = "snapshot"
 	// UpdateGroup writes the settings of the group, and sets it to the desired launch template version.
 	UpdateGroup Verb = "update group"
 	// MarkLeaving tags the instance as leaving. From then on no process takes a node in another zone out of service.
@@ -90,8 +90,8 @@ const (
 	Drain Verb = "drain"
 	// TransferLeadership moves etcd leadership to a member on another instance.
 	TransferLeadership Verb = "transfer leadership"
-	// RecheckGate observes the control plane and checks the quorum gate again, just before the termination.
-	RecheckGate Verb = "check again"
+	// CheckAgain observes the control plane and checks the quorum gate again, just before the termination.
+	CheckAgain Verb = "check again"
 	// Terminate terminates the instance. Its group launches a replacement.
 	Terminate Verb = "terminate"
 	// Register undoes Deregister, for as long as a drain is stuck.
@@ -100,111 +100,111 @@ const (
 	Release Verb = "release"
 )
 
-// A Move is the next action for a node. If Verb is empty, Wait is the reason to wait. If both are empty, nothing
+// A Decision is the next action for a node. If Verb is empty, Wait is the reason to wait. If both are empty, nothing
 // is left to do.
-type Move struct {
+type Decision struct {
 	Verb Verb
 	Wait condition.Condition
 }
 
 // Next decides the next action. The caller executes it, updates the facts, and calls Next again. The process may die
-// after any move: the next one continues from what AWS and Kubernetes report.
-func (r Replacement) Next() Move {
+// after any action: the next one continues from what AWS and Kubernetes report.
+func (r Replacement) Next() Decision {
 	switch {
 	case r.Terminated:
-		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", r.ID, "zone", r.Zone)}
+		return Decision{Wait: condition.Of(condition.InstanceReplaced, "instance", r.ID, "zone", r.Zone)}
 	case r.Down:
 		return r.nextForDownNode()
 	case r.Leaving && (r.mustReturnToService() || r.LeaderStuck()):
-		return Move{Verb: Release}
+		return Decision{Verb: Release}
 	case r.LeaderStuck():
-		return Move{Wait: r.Transfer.Failure}
+		return Decision{Wait: r.Transfer.Failure}
 	case r.ID != "" && r.canBackUp():
-		return Move{Verb: TakeBackup} // early: it costs no time while another zone boots
+		return Decision{Verb: TakeSnapshot} // early: it costs no time while another zone boots
 	case !r.GateOpen:
-		return Move{Wait: r.GateReason}
+		return Decision{Wait: r.GateReason}
 	case r.ID == "" && !r.GroupUpdated:
-		return Move{Verb: UpdateGroup}
+		return Decision{Verb: UpdateGroup}
 	case r.ID == "":
-		return Move{}
+		return Decision{}
 	case r.missingBackup().IsSet():
-		return Move{Wait: r.missingBackup()}
+		return Decision{Wait: r.missingBackup()}
 	case !r.GroupUpdated:
-		return Move{Verb: UpdateGroup}
+		return Decision{Verb: UpdateGroup}
 	}
 	return r.nextToTakeOutOfService()
 }
 
-// nextForDownNode returns the next move for a node whose etcd members are all down. It has no clients to move, and no
+// nextForDownNode returns the next action for a node whose etcd members are all down. It has no clients to move, and no
 // leadership.
-func (r Replacement) nextForDownNode() Move {
+func (r Replacement) nextForDownNode() Decision {
 	switch {
 	case r.canBackUp():
-		return Move{Verb: TakeBackup}
+		return Decision{Verb: TakeSnapshot}
 	case !r.GateOpen:
-		return Move{Wait: r.GateReason}
+		return Decision{Wait: r.GateReason}
 	case r.missingBackup().IsSet():
-		return Move{Wait: r.missingBackup()}
-	case !r.GateRechecked:
-		return Move{Verb: RecheckGate}
+		return Decision{Wait: r.missingBackup()}
+	case !r.CheckedAgain:
+		return Decision{Verb: CheckAgain}
 	}
-	return Move{Verb: Terminate}
+	return Decision{Verb: Terminate}
 }
 
-// nextToTakeOutOfService returns the next move once the gate is open, the snapshots are fresh and the group is updated. It tags,
+// nextToTakeOutOfService returns the next action once the gate is open, the snapshots are fresh and the group is updated. It tags,
 // deregisters and drains the instance.
-func (r Replacement) nextToTakeOutOfService() Move {
+func (r Replacement) nextToTakeOutOfService() Decision {
 	dependentBalancer := r.findDependentBalancer()
 	switch {
 	case dependentBalancer != "" && !r.Leaving:
-		return Move{Wait: condition.Of(condition.LastToServe, "instance", r.ID, "balancer", dependentBalancer)}
+		return Decision{Wait: condition.Of(condition.LastToServe, "instance", r.ID, "balancer", dependentBalancer)}
 	case !r.Leaving:
-		return Move{Verb: MarkLeaving}
+		return Decision{Verb: MarkLeaving}
 	case r.Stalled && r.Node.isDrainable() && !r.Node.Drained:
-		return Move{Verb: Drain} // first, because the result decides whether the instance stays registered
+		return Decision{Verb: Drain} // first, because the result decides whether the instance stays registered
 	case r.Stalled && r.Node.RemainingPods.IsSet():
 		return r.nextForStuckDrain()
 	case !r.Downtime && slices.ContainsFunc(r.Balancers, r.NeedsDeregistration):
-		return Move{Verb: Deregister} // a single node stays registered: its own drain needs its API server
+		return Decision{Verb: Deregister} // a single node stays registered: its own drain needs its API server
 	case r.Node.isDrainable() && !r.Node.Drained:
-		return Move{Verb: Drain}
+		return Decision{Verb: Drain}
 	}
 
 	if wait := r.pendingDrains(); wait.IsSet() {
-		return Move{Wait: wait}
+		return Decision{Wait: wait}
 	}
 	return r.nextToTerminate()
 }
 
 // nextForStuckDrain gives the API server back to its clients. The node stays cordoned, so that its drain can continue.
-func (r Replacement) nextForStuckDrain() Move {
+func (r Replacement) nextForStuckDrain() Decision {
 	if r.findBalancerInState(health.Deregistered) != "" {
-		return Move{Verb: Register}
+		return Decision{Verb: Register}
 	}
-	return Move{Wait: r.Node.RemainingPods}
+	return Decision{Wait: r.Node.RemainingPods}
 }
 
-// nextToTerminate returns the next move for an instance that is out of service: transfer leadership, check again, terminate. A
+// nextToTerminate returns the next action for an instance that is out of service: transfer leadership, check again, terminate. A
 // broken instance is terminated even if the transfer fails, because an election costs less than a node that is never repaired.
-func (r Replacement) nextToTerminate() Move {
+func (r Replacement) nextToTerminate() Decision {
 	if r.Transfer.Failure.IsSet() && r.mayCauseElection() {
-		if !r.GateRechecked {
-			return Move{Verb: RecheckGate}
+		if !r.CheckedAgain {
+			return Decision{Verb: CheckAgain}
 		}
-		return Move{Verb: Terminate}
+		return Decision{Verb: Terminate}
 	}
 
 	switch {
 	case r.Transfer.Backoff.IsSet() && !r.TransferAttempted:
-		return Move{Wait: r.Transfer.Backoff}
+		return Decision{Wait: r.Transfer.Backoff}
 	case !r.TransferAttempted:
-		return Move{Verb: TransferLeadership}
-	case !r.GateRechecked:
-		return Move{Verb: RecheckGate}
+		return Decision{Verb: TransferLeadership}
+	case !r.CheckedAgain:
+		return Decision{Verb: CheckAgain}
 	case r.HostsLeader && !r.Downtime:
-		return Move{Wait: condition.Of(condition.LeadershipReturned, "instance", r.ID, "zone", r.Zone)}
+		return Decision{Wait: condition.Of(condition.LeadershipReturned, "instance", r.ID, "zone", r.Zone)}
 	}
-	return Move{Verb: Terminate}
+	return Decision{Verb: Terminate}
 }
 
 // LeaderStuck reports that a rollout leaves the instance in service, because all attempts to move etcd leadership off it have

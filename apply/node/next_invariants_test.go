@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 )
 
-// A model simulates a control plane with three nodes in three zones. The processes that roll it can crash after any move, and
+// A model simulates a control plane with three nodes in three zones. The processes that roll it can crash after any action, and
 // nodes fail and recover at random. It checks the safety invariants, independently of how Next maintains them.
 type model struct {
 	rng      *rand.Rand
@@ -94,7 +94,7 @@ func (p *model) reconcile(i int) error {
 		switch move.Verb {
 		case "":
 			return nil
-		case TakeBackup:
+		case TakeSnapshot:
 			p.backupStarted, p.backupDone, f.Backups[0].Pending = p.clock, false, "begun"
 		case UpdateGroup:
 			f.GroupUpdated = true
@@ -114,10 +114,10 @@ func (p *model) reconcile(i int) error {
 			f.TransferAttempted = true
 			p.transferLeadership(i)
 			p.tick() // a transfer takes time
-		case RecheckGate:
+		case CheckAgain:
 			p.tick() // the state can change during the check
 			again := p.facts(i)
-			again.GroupUpdated, again.TransferAttempted, again.GateRechecked = f.GroupUpdated, f.TransferAttempted, true
+			again.GroupUpdated, again.TransferAttempted, again.CheckedAgain = f.GroupUpdated, f.TransferAttempted, true
 			again.Node.Drained, again.Node.RemainingPods = f.Node.Drained, f.Node.RemainingPods
 			f = again
 		case Terminate:

@@ -43,7 +43,7 @@ func TestReplacementNext(t *testing.T) {
 		"a snapshot is taken while the gate is closed": {with(notStarted(), func(m *Replacement) {
 			m.GateOpen = false
 			m.Backups[1] = health.Backup{Etcd: "events", SourceMember: "b"}
-		}), TakeBackup, ""},
+		}), TakeSnapshot, ""},
 		"a pending snapshot is not taken twice":           {with(notStarted(), func(m *Replacement) { m.Backups[0] = health.Backup{Etcd: "main", SourceMember: "b", Pending: "40%"} }), "", "snapshot of etcd main, before an instance is terminated: 40%"},
 		"without any snapshot nothing goes":               {with(notStarted(), func(m *Replacement) { m.Backups[0] = health.Backup{Etcd: "main", NoSourceReason: "nobody votes"} }), "", "none can be taken: nobody votes"},
 		"the group is settled before its instance goes":   {with(notStarted(), func(m *Replacement) { m.GroupUpdated = false }), UpdateGroup, ""},
@@ -68,20 +68,20 @@ func TestReplacementNext(t *testing.T) {
 		"a kubelet that fell silent is not waited for": {with(outOfService(), func(m *Replacement) { m.Node = Node{HasAccess: true} }), TransferLeadership, ""},
 		"without Kubernetes nothing is moved":          {with(outOfService(), func(m *Replacement) { m.Node = Node{} }), TransferLeadership, ""},
 		"leadership is handed over":                    {outOfService(), TransferLeadership, ""},
-		"then the gate is asked again":                 {with(outOfService(), func(m *Replacement) { m.TransferAttempted = true }), RecheckGate, ""},
-		"and only then it ends":                        {with(outOfService(), func(m *Replacement) { m.TransferAttempted, m.GateRechecked = true, true }), Terminate, ""},
-		"unless leadership came back":                  {with(outOfService(), func(m *Replacement) { m.TransferAttempted, m.GateRechecked, m.HostsLeader = true, true, true }), "", "returned to instance i-a"},
+		"then the gate is asked again":                 {with(outOfService(), func(m *Replacement) { m.TransferAttempted = true }), CheckAgain, ""},
+		"and only then it ends":                        {with(outOfService(), func(m *Replacement) { m.TransferAttempted, m.CheckedAgain = true, true }), Terminate, ""},
+		"unless leadership came back":                  {with(outOfService(), func(m *Replacement) { m.TransferAttempted, m.CheckedAgain, m.HostsLeader = true, true, true }), "", "returned to instance i-a"},
 		"which an only control-plane node always has": {with(outOfService(), func(m *Replacement) {
-			m.TransferAttempted, m.GateRechecked, m.HostsLeader, m.Downtime = true, true, true, true
+			m.TransferAttempted, m.CheckedAgain, m.HostsLeader, m.Downtime = true, true, true, true
 		}), Terminate, ""},
-		"its successor is waited for":                    {with(outOfService(), func(m *Replacement) { m.TransferAttempted, m.GateRechecked, m.Terminated = true, true, true }), "", "i-a in 1a is being replaced"},
+		"its successor is waited for":                    {with(outOfService(), func(m *Replacement) { m.TransferAttempted, m.CheckedAgain, m.Terminated = true, true, true }), "", "i-a in 1a is being replaced"},
 		"a gate that closed in between is waited for":    {with(outOfService(), func(m *Replacement) { m.GateOpen, m.GateReason = false, gateReason("main: b is unknown") }), "", "main: b is unknown"},
 		"another one that breaks needs it back":          {with(outOfService(), func(m *Replacement) { m.GateOpen, m.OtherNodeFault = false, "1b: no" }), Release, ""},
 		"and so do clients whom nobody else serves":      {with(outOfService(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones = 0 }), Release, ""},
 		"unless it is unhealthy itself":                  {with(outOfService(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Unhealthy = 0, true }), TransferLeadership, ""},
 		"downtime that is allowed goes on":               {with(outOfService(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Downtime = 0, true }), TransferLeadership, ""},
 		"downtime that is allowed no more ends":          {with(outOfService(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Downtime, m.GateOpen = 0, true, false }), Release, ""},
-		"a snapshot that grew old on the way is renewed": {with(outOfService(), func(m *Replacement) { m.Backups[0] = health.Backup{Etcd: "main", SourceMember: "b"} }), TakeBackup, ""},
+		"a snapshot that grew old on the way is renewed": {with(outOfService(), func(m *Replacement) { m.Backups[0] = health.Backup{Etcd: "main", SourceMember: "b"} }), TakeSnapshot, ""},
 		"and waited for before the instance goes":        {with(outOfService(), func(m *Replacement) { m.Backups[0] = health.Backup{Etcd: "main", Pending: "5%"} }), "", "5%"},
 	} {
 		t.Run(name, func(t *testing.T) {

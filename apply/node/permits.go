@@ -20,13 +20,13 @@ func (r *replacer) disruptionPhase() disruption.Phase {
 	return disruption.Start
 }
 
-// permitMove issues the permit for one AWS call of the replacement's current action, from the status that the action was chosen
+// permitAction issues the permit for one AWS call of the replacement's current action, from the status that the action was chosen
 // on.
-func (r *replacer) permitMove(ctx context.Context) (*disruption.Permit, error) {
+func (r *replacer) permitAction(ctx context.Context) (*disruption.Permit, error) {
 	return r.Gate.PermitRemoval(ctx, r.status, r.group.Ref(), r.disruptionPhase())
 }
 
-// permitWithFreshStatus issues a permit like permitMove, but observes again if the status is more than a few seconds old. It is
+// permitWithFreshStatus issues a permit like permitAction, but observes again if the status is more than a few seconds old. It is
 // for actions that make many calls, such as updating the group's settings.
 func (r *replacer) permitWithFreshStatus(ctx context.Context) (*disruption.Permit, error) {
 	status := r.status

@@ -58,7 +58,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 			continue
 		}
 
-		isDue := r.in.Mode.AppliesPlan() && r.in.Fates[instance.ID] != groupstatus.Keep && !r.in.IsSetAside(instance.Owner())
+		isDue := r.in.Mode.AppliesPlan() && r.in.Dispositions[instance.ID] != groupstatus.Keep && !r.in.IsSkipped(instance.Owner())
 		removedSoon := isDue && !stalled
 		if r.shouldUndoDrain(instance, node, removedSoon) {
 			errs = append(errs, r.undoDrain(ctx, instance, node))
@@ -78,7 +78,7 @@ func (r *Remover) shouldUndoDrain(instance topology.Instance, node kube.Node, re
 	case r.keepCordoned.has(instance.ID):
 		return false // this reconcile is working on it
 	case node.Draining.IsZero():
-		return node.DrainPostponed && r.in.Fates[instance.ID] == groupstatus.Keep
+		return node.DrainPostponed && r.in.Dispositions[instance.ID] == groupstatus.Keep
 	case r.budgetWanted.Load():
 		return true // a drain that stands still must not keep another group's drain waiting
 	}
@@ -98,9 +98,9 @@ func (r *Remover) undoDrain(ctx context.Context, instance topology.Instance, nod
 	return r.cfg.Kubernetes.Uncordon(ctx, node)
 }
 
-// GiveBack resumes the launches that Quorate has suspended, and removes its taints and its protection of surges. It is for a command that ends before the
+// CleanUp resumes the launches that Quorate has suspended, and removes its taints and its protection of surges. It is for a command that ends before the
 // rollout does. As with kops, a node in the middle of its drain stays cordoned.
-func (r *Remover) GiveBack(ctx context.Context) error {
+func (r *Remover) CleanUp(ctx context.Context) error {
 	errs := []error{r.ResumeLaunches(ctx)}
 	if r.cfg.Kubernetes == nil {
 		return errs[0]

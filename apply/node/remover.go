@@ -3,11 +3,11 @@
 // It is the only package that cordons, deregisters, drains, detaches or terminates a node, lowers a desired capacity, or
 // deletes a group. internal/archtest enforces that. Start with [Remover].
 //
-// A worker leaves in the moves that [Worker.Next] chooses, whatever the reason, behind the gate of apply/availability. This package
+// A worker leaves in the actions that [Worker.Next] chooses, whatever the reason, behind the gate of apply/availability. This package
 // does not decide which workers go. Every suspension, cordon, taint and deregistration is undone once it is no longer needed
 // (release.go).
 //
-// A [ControlPlane] takes one control-plane node out, in the moves that [Replacement.Next] chooses, behind the quorum gate.
+// A [ControlPlane] takes one control-plane node out, in the actions that [Replacement.Next] chooses, behind the quorum gate.
 // An operation that must skip the drain uses [Remover.WithoutDrain].
 package node
 

@@ -40,7 +40,7 @@ type replacer struct {
 }
 
 // run replaces the given instance. In a rollout it may be empty, and only the group's settings are updated.
-func (r *replacer) run(ctx context.Context, status health.ControlPlane, instance string, hold condition.Condition) error {
+func (r *replacer) run(ctx context.Context, status health.ControlPlane, instance string, blocker condition.Condition) error {
 	r.facts.ID = instance
 	r.facts.Stalled = r.Input.HasWaitedTooLong(status.Node(r.group.Ref()))
 	r.facts.Zone = status.Node(r.group.Ref()).Zone
@@ -49,8 +49,8 @@ func (r *replacer) run(ctx context.Context, status health.ControlPlane, instance
 	if instance != "" && r.node.Instance != instance {
 		return condition.WaitIdle(condition.Of(condition.InstanceLeft, "instance", instance).Prefix(r.progressPrefix()))
 	}
-	if hold.IsSet() {
-		return r.holdBack(ctx, hold)
+	if blocker.IsSet() {
+		return r.keepInService(ctx, blocker)
 	}
 
 	all, err := r.Reader.Snapshots(ctx)
@@ -60,13 +60,13 @@ func (r *replacer) run(ctx context.Context, status health.ControlPlane, instance
 	r.backups = all.Routine(status.EtcdByVolumeID())
 	r.facts.Backups = status.BackupsFor(r.backups, r.node)
 
-	return r.runMoves(ctx)
+	return r.runActions(ctx)
 }
 
-// holdBack returns the node to service, unless it stays out for its repair. The result is always a wait for hold, which is joined
+// keepInService returns the node to service, unless it stays out for its repair. The result is always a wait for blocker, which is joined
 // with the error if the node cannot return.
-func (r *replacer) holdBack(ctx context.Context, hold condition.Condition) error {
-	wait := condition.WaitIdle(hold)
+func (r *replacer) keepInService(ctx context.Context, blocker condition.Condition) error {
+	wait := condition.WaitIdle(blocker)
 	if !r.facts.Leaving || slices.Contains(r.Broken, r.group.Ref()) {
 		return wait
 	}
@@ -79,34 +79,34 @@ func (r *replacer) holdBack(ctx context.Context, hold condition.Condition) error
 	return wait
 }
 
-// runMoves executes moves until the replacement is done or has to wait. The process may die after any move. If the status is more
+// runActions executes actions until the replacement is done or has to wait. The process may die after any action. If the status is more
 // than a few seconds old, it is refreshed before a deregistration or a termination.
-func (r *replacer) runMoves(ctx context.Context) error {
+func (r *replacer) runActions(ctx context.Context) error {
 	for {
-		move := r.facts.Next()
+		decision := r.facts.Next()
 		r.Log.Debug("decision",
 			"operation", "remove control-plane node",
 			"subject", r.group.Ref(),
-			"actions", move.Verb,
-			"reason", condition.First(move.Wait, r.facts.GateReason).String(),
+			"actions", decision.Verb,
+			"reason", condition.First(decision.Wait, r.facts.GateReason).String(),
 		)
 
-		if move.Verb == "" {
-			return r.waitError(move.Wait)
+		if decision.Verb == "" {
+			return r.errorFor(decision.Wait)
 		}
 
-		needsFreshStatus := move.Verb == Deregister || move.Verb == Terminate
+		needsFreshStatus := decision.Verb == Deregister || decision.Verb == Terminate
 		if needsFreshStatus && r.status.IsStale() {
 			if err := r.checkAgain(ctx); err != nil {
 				return err
 			}
-			continue // the new facts may call for another move
+			continue // the new facts may call for another action
 		}
 
-		err := r.executeMove(disruption.WithPermits(ctx, r.permitMove), move.Verb)
+		err := r.execute(disruption.WithPermits(ctx, r.permitAction), decision.Verb)
 
 		// A broken node has nothing to return to, and neither has one whose volumes are being taken away.
-		losesVolumes := r.remove != nil && move.Verb == Terminate
+		losesVolumes := r.remove != nil && decision.Verb == Terminate
 		canReturn := r.facts.Leaving && r.broken == nil && !losesVolumes
 		if refused := AsRefused(err); refused != nil && canReturn {
 			return WithFailedReturn(refused, r.returnToService(ctx, r.node))
@@ -151,7 +151,7 @@ func (r *replacer) deriveFacts(status health.ControlPlane) {
 	r.facts.HostsLeader = len(r.node.LedEtcdClusters()) > 0
 	r.facts.LeaderCutOff = r.node.HostsUnreachableLeader() && r.node.IsNotReadyInKubernetes()
 	r.facts.Transfer = r.transferState(r.node)
-	r.facts.Transfer.Failure = quorum.JudgeAdvice(status, r.node.Group, r.facts.Transfer.Failure)
+	r.facts.Transfer.Failure = quorum.WithSafeRemedy(status, r.node.Group, r.facts.Transfer.Failure)
 	r.facts.Balancers = r.node.Balancers
 
 	if r.node.Instance == "" {
@@ -243,9 +243,9 @@ func (r *replacer) checkAgain(ctx context.Context) error {
 	return nil
 }
 
-// waitError turns the reason for waiting into the error of the step, and adds timing and progress. It returns nil for the zero
+// errorFor turns the reason for waiting into the error of the step, and adds timing and progress. It returns nil for the zero
 // reason, and a [*condition.FailureError] if waiting cannot help.
-func (r *replacer) waitError(reason condition.Condition) error {
+func (r *replacer) errorFor(reason condition.Condition) error {
 	if !reason.IsSet() {
 		return nil
 	}

@@ -52,8 +52,8 @@ type Worker struct {
 	// Keep has the pods that its drain must leave for now. KeptFor is the failure of their workloads that they wait for, if any.
 	Keep    kube.KeptPods
 	KeptFor condition.Condition
-	// AwaitsFix is set if a later commit replaces the nodes that were to take its pods.
-	AwaitsFix bool
+	// NeedsFixFirst is set if a later commit replaces the nodes that were to take its pods.
+	NeedsFixFirst bool
 	// EvictedPods is set until the pods that a scale-down or a rollback has evicted from it run again.
 	EvictedPods condition.Condition
 	// LastAdvance is how long after the start of its drain a pod last left the node.
@@ -83,34 +83,34 @@ const (
 )
 
 // Next decides the next action. The caller executes it, which updates the facts, and calls Next again. The process may die after any
-// move: the next one continues from what AWS and Kubernetes report.
-func (w Worker) Next() Move {
+// action: the next one continues from what AWS and Kubernetes report.
+func (w Worker) Next() Decision {
 	switch {
 	case w.Refused.IsSet():
-		return Move{Wait: w.Refused}
+		return Decision{Wait: w.Refused}
 	case w.Terminated && w.Surplus:
-		return Move{Wait: condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", w.Owner())}
+		return Decision{Wait: condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", w.Owner())}
 	case w.Terminated:
-		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)}
+		return Decision{Wait: condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)}
 	case w.Released:
 		why := cmp.Or(w.Progress.Describe(), "it is schedulable again")
-		return Move{Wait: condition.First(w.Stall, condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", why))}
+		return Decision{Wait: condition.First(w.Stall, condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", why))}
 	case w.MustReturn, w.Paused && w.EvictedPods.Is(condition.HealthPending):
-		return Move{Verb: Release}
+		return Decision{Verb: Release}
 	case w.Node.Name == "":
-		return Move{Verb: Terminate}
+		return Decision{Verb: Terminate}
 	case w.Node.Draining.IsZero() || w.Node.Schedulable:
-		return Move{Verb: Cordon} // first, because that is how a later reconcile finds the node to register it again
+		return Decision{Verb: Cordon} // first, because that is how a later reconcile finds the node to register it again
 	case slices.ContainsFunc(w.Targets, Target.needsDeregistration):
-		return Move{Verb: Deregister}
+		return Decision{Verb: Deregister}
 	case !w.Node.IsEmpty():
 		return w.nextToDrain()
 	}
 	return w.nextToTerminate()
 }
 
-// nextToDrain returns the next move for a cordoned node that may still have pods.
-func (w Worker) nextToDrain() Move {
+// nextToDrain returns the next action for a cordoned node that may still have pods.
+func (w Worker) nextToDrain() Decision {
 	// As in kops, no pod is evicted while a load balancer of the group may still send it requests.
 	progress := w.Progress
 	for _, target := range w.Targets {
@@ -119,7 +119,7 @@ func (w Worker) nextToDrain() Move {
 			continue
 		case target.Balancer.Err != nil && !hasDrainedFor(w.Node, deregistrationLimit, w.Now):
 			left := "cannot read its connections from " + target.Balancer.Name() + ": " + awscall.Explain(target.Balancer.Err)
-			return Move{Wait: condition.Of(condition.InstanceDraining, "instance", w.ID, "zone", w.Zone, "left", left, "remedy", "")}
+			return Decision{Wait: condition.Of(condition.InstanceDraining, "instance", w.ID, "zone", w.Zone, "left", left, "remedy", "")}
 		case target.State.IsDraining():
 			progress.Balancer = target.Balancer.Name()
 		}
@@ -127,9 +127,9 @@ func (w Worker) nextToDrain() Move {
 
 	if progress.Balancer == "" && !w.Drained {
 		if w.UnknownPods.IsSet() && w.ProtectsPods() {
-			return Move{Wait: w.UnknownPods}
+			return Decision{Wait: w.UnknownPods}
 		}
-		return Move{Verb: Drain}
+		return Decision{Verb: Drain}
 	}
 
 	// A node that is not Ready answers no request, and unmounts no volume.
@@ -137,7 +137,7 @@ func (w Worker) nextToDrain() Move {
 	case progress.IsDrained() && !w.Node.Ready:
 		return w.nextToTerminate()
 	case progress.IsDrained():
-		return Move{Wait: w.awaitPostDrainDelay(progress.DrainedAt, w.Now.Add(postDrainDelay))}
+		return Decision{Wait: w.describePostDrainDelay(progress.DrainedAt, w.Now.Add(postDrainDelay))}
 	}
 
 	isStalled := w.HasStalled()
@@ -148,43 +148,43 @@ func (w Worker) nextToDrain() Move {
 	// A budget that only spaces evictions out is no reason to try another node.
 	keepsPods := len(progress.Kept.All()) > 0
 	isRefused := keepsPods || len(progress.Blocked) > 0
-	isBlocked := progress.BlockedForever || (isRefused && isStalled) || (keepsPods && w.AwaitsFix)
+	isBlocked := progress.BlockedForever || (isRefused && isStalled) || (keepsPods && w.NeedsFixFirst)
 	letsOthersGoFirst := w.MayPostpone && isBlocked
 	isStuckInPause := w.Paused && progress.IsStuck()
 	if letsOthersGoFirst || isStuckInPause {
-		return Move{Verb: Release}
+		return Decision{Verb: Release}
 	}
-	return Move{Wait: condition.First(w.KeptFor, progress.WaitCondition(w.ID, w.Zone))}
+	return Decision{Wait: condition.First(w.KeptFor, progress.WaitCondition(w.ID, w.Zone))}
 }
 
-// nextToTerminate returns the next move for a node without pods. It ends once its connections and its volumes have left it.
-func (w Worker) nextToTerminate() Move {
+// nextToTerminate returns the next action for a node without pods. It ends once its connections and its volumes have left it.
+func (w Worker) nextToTerminate() Decision {
 	if w.Node.Ready && !w.isForced() {
-		wait := w.awaitDeparture()
+		wait := w.checkConnectionsAndVolumes()
 
 		// Like a terminating pod of a Deployment, it no longer counts. Its successor boots while it waits.
 		if wait.IsSet() && !w.Unreplaced && !w.Group.IsZero() {
-			return Move{Verb: MakeRoom}
+			return Decision{Verb: MakeRoom}
 		}
 		if wait.IsSet() {
-			return Move{Wait: wait}
+			return Decision{Wait: wait}
 		}
 		if end := w.Node.DrainedAt.Add(postDrainDelay); w.Now.Before(end) {
-			return Move{Wait: w.awaitPostDrainDelay(w.Node.DrainedAt, end)}
+			return Decision{Wait: w.describePostDrainDelay(w.Node.DrainedAt, end)}
 		}
 	}
 
 	// A surplus node stays until its pods run elsewhere, so that they can return to it. A rollout cannot wait like that, because a pod may need
 	// the node's successor.
 	if w.Surplus && w.EvictedPods.IsSet() {
-		return Move{Wait: w.EvictedPods}
+		return Decision{Wait: w.EvictedPods}
 	}
-	return Move{Verb: Terminate}
+	return Decision{Verb: Terminate}
 }
 
-// awaitDeparture returns what has yet to leave an empty node, or zero. Its cordon has told the controllers of Services to deregister it,
+// checkConnectionsAndVolumes returns what has yet to leave an empty node, or zero. Its cordon has told the controllers of Services to deregister it,
 // and Kubernetes detaches the volumes. Quorate only watches both, for a limited time.
-func (w Worker) awaitDeparture() condition.Condition {
+func (w Worker) checkConnectionsAndVolumes() condition.Condition {
 	var waits []condition.Condition
 	waitUpTo := func(limit time.Duration, why string) {
 		if end := w.Node.DrainedAt.Add(limit); w.Now.Before(end) {
@@ -211,7 +211,7 @@ func (w Worker) awaitDeparture() condition.Condition {
 	return condition.First(waits...)
 }
 
-func (w Worker) awaitPostDrainDelay(since, until time.Time) condition.Condition {
+func (w Worker) describePostDrainDelay(since, until time.Time) condition.Condition {
 	why := "Quorate waits " + printable.Duration(postDrainDelay) + " after a drain, as kops does"
 	return condition.Of(condition.InstanceDeregistering, "instance", w.ID, "why", why).WithPeriod(since, until)
 }

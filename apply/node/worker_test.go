@@ -293,7 +293,7 @@ func TestAWorkerWaitsForItsDrain(t *testing.T) {
 		{
 			name:   "a node whose pods need the nodes of a later commit makes way for those",
 			worker: drainingFor(0, lastReplica),
-			change: func(w *Worker) { w.MayPostpone, w.AwaitsFix = true, true },
+			change: func(w *Worker) { w.MayPostpone, w.NeedsFixFirst = true, true },
 			want:   Release,
 		},
 		{

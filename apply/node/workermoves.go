@@ -41,9 +41,9 @@ func (r *Remover) NewWorker(instance topology.Instance) *Worker {
 	return w
 }
 
-// MoveWorkers executes the same action for several workers of a group at once, and records its effect in their facts. A move that the
+// ExecuteAll executes the same action for several workers of a group at once, and records its effect in their facts. An action that the
 // gate or AWS puts off sets [Worker.Refused], and holds up no other worker. [Terminate] needs [Remover.TerminateWorkers].
-func (r *Remover) MoveWorkers(ctx context.Context, verb Verb, workers []*Worker) error {
+func (r *Remover) ExecuteAll(ctx context.Context, verb Verb, workers []*Worker) error {
 	return r.forEachWorker(ctx, verb, workers, func(ctx context.Context, w *Worker) (err error) {
 		switch verb {
 		case Cordon:

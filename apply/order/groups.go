@@ -40,7 +40,7 @@ func withGroupTemplates(steps []Step, plan diff.Plan) (all []Step) {
 	return all
 }
 
-// withPrerequisites sets [Step.MayGoAhead] and [Step.Prerequisites]. It modifies steps in place.
+// withPrerequisites sets [Step.MayRunEarly] and [Step.Prerequisites]. It modifies steps in place.
 func withPrerequisites(steps []Step, plan diff.Plan) []Step {
 	if plan.Stops() {
 		return steps
@@ -53,7 +53,7 @@ func withPrerequisites(steps []Step, plan diff.Plan) []Step {
 		addsWorkers := change.Effect == diff.Create && roleOf(change) == topology.Worker
 
 		if updatesGroup || addsWorkers || change.ReplacesKarpenterNodes() {
-			steps[i].MayGoAhead = true
+			steps[i].MayRunEarly = true
 			steps[i].Prerequisites = listPrerequisites(change, plan, steps[:i])
 		}
 	}

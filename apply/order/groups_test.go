@@ -46,7 +46,7 @@ func TestARemedyWaitsOnlyForWhatItsGroupNeeds(t *testing.T) {
 		plan, _, _ := planNewTemplate(c.role, c.hasNewBootFiles, c.other)
 		step := Steps(plan, nil)[2]
 
-		if got := slices.Contains(step.Prerequisites, c.other.Ref()); got != c.want || !step.MayGoAhead {
+		if got := slices.Contains(step.Prerequisites, c.other.Ref()); got != c.want || !step.MayRunEarly {
 			t.Errorf("%s: is a prerequisite = %t, want %t", name, got, c.want)
 		}
 	}
@@ -62,8 +62,8 @@ func TestATemplateIsWrittenWithItsGroup(t *testing.T) {
 	}
 
 	for _, stopped := range []topology.Ref{key.Ref(), template} {
-		step := SetAside(steps, []topology.Ref{stopped})[2]
-		if !step.SetAside || !slices.Contains(step.Prerequisites, stopped) {
+		step := SkipStopped(steps, []topology.Ref{stopped})[2]
+		if !step.Skipped || !slices.Contains(step.Prerequisites, stopped) {
 			t.Errorf("the group does not wait for %s, which has reached a limit: %+v", stopped, step)
 		}
 	}

@@ -9,7 +9,7 @@
 //     enforces at run time. Worker groups follow, one at a time unless the cluster allows more, together with the files from
 //     which Karpenter launches nodes.
 //   - A launch template gets its new version in the step of the group that follows it; see [Step.WrittenWith].
-//   - Urgent changes, such as more workers, wait only for what their group needs; see [Step.MayGoAhead].
+//   - Urgent changes, such as more workers, wait only for what their group needs; see [Step.MayRunEarly].
 //   - Deletions come last, in reverse dependency order. Revoking a CIDR waits only for the security group rules being added.
 //
 // Everything else may run in parallel. Deleting a cluster has its own order (teardown.go): first the instances, then the
@@ -41,14 +41,14 @@ type Step struct {
 	Takeover topology.Ref
 	// Prepares is true for a step that sets up infrastructure for the groups, and changes neither a group nor etcd.
 	Prepares bool
-	// MayGoAhead is true for a group whose step may be urgent. rollout.DecideTurn says whether it waits for After.
-	MayGoAhead bool
+	// MayRunEarly is true for a group whose step may be urgent. rollout.DecideTurn says whether it waits for After.
+	MayRunEarly bool
 	// Prerequisites are the steps that such a group needs to launch its desired instances, sorted. It always waits for those.
 	Prerequisites []topology.Ref
 	// WrittenWith is the group whose step also writes this launch template, or zero.
 	WrittenWith topology.Ref
-	// SetAside is true for a step that will not run until a person acts; see [SetAside].
-	SetAside bool
+	// SkipStopped is true for a step that will not run until a person acts; see [SkipStopped].
+	Skipped bool
 }
 
 // NeedsStatus reports whether the change is applied to one control-plane node at a time, so that its position depends on the

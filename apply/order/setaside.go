@@ -8,12 +8,12 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// SetAside returns the steps of a plan in which the given ones will not run. The steps that need one of those are skipped too.
+// SkipStopped returns the steps of a plan in which the given ones will not run. The steps that need one of those are skipped too.
 // All others stop waiting for them, and keep their order among themselves.
-func SetAside(steps []Step, stopped []topology.Ref) []Step {
+func SkipStopped(steps []Step, stopped []topology.Ref) []Step {
 	steps = separateStoppedTemplates(steps, stopped)
 	earlier := map[topology.Ref][]topology.Ref{} // all that each step waits for, directly or through other steps
-	aside := map[topology.Ref]diff.Change{}      // the steps set aside so far
+	skipped := map[topology.Ref]diff.Change{}    // the steps skipped so far
 
 	// A step lists only the last of the steps before it, so leaving one out would also drop what that one waits for.
 	expand := func(refs []topology.Ref) []topology.Ref {
@@ -23,8 +23,8 @@ func SetAside(steps []Step, stopped []topology.Ref) []Step {
 		}
 		return topology.SortRefs(all)
 	}
-	isAside := func(ref topology.Ref) bool {
-		_, found := aside[ref]
+	isSkipped := func(ref topology.Ref) bool {
+		_, found := skipped[ref]
 		return found
 	}
 
@@ -33,13 +33,13 @@ func SetAside(steps []Step, stopped []topology.Ref) []Step {
 		ref := step.Change.Ref
 		earlier[ref] = expand(step.After)
 
-		// Keep waiting for every step that runs, and for one that is set aside only if this step needs it.
-		isIndependent := func(other topology.Ref) bool { return isAside(other) && !needs(step.Change, aside[other]) }
+		// Keep waiting for every step that runs, and for one that is skipped only if this step needs it.
+		isIndependent := func(other topology.Ref) bool { return isSkipped(other) && !needs(step.Change, skipped[other]) }
 		step.After = slices.DeleteFunc(slices.Clone(earlier[ref]), isIndependent)
 
 		// A group needs whatever its new launch template needs, which is the step before it.
 		if i > 0 && steps[i-1].WrittenWith == ref {
-			needed := slices.DeleteFunc(slices.Clone(steps[i-1].After), func(other topology.Ref) bool { return !isAside(other) })
+			needed := slices.DeleteFunc(slices.Clone(steps[i-1].After), func(other topology.Ref) bool { return !isSkipped(other) })
 			step.After = topology.SortRefs(append(step.After, needed...))
 		}
 
@@ -48,9 +48,9 @@ func SetAside(steps []Step, stopped []topology.Ref) []Step {
 			return !slices.Contains(step.After, other)
 		})
 
-		step.SetAside = slices.Contains(stopped, ref) || slices.ContainsFunc(step.After, isAside)
-		if step.SetAside {
-			aside[ref] = step.Change
+		step.Skipped = slices.Contains(stopped, ref) || slices.ContainsFunc(step.After, isSkipped)
+		if step.Skipped {
+			skipped[ref] = step.Change
 		}
 	}
 	return steps

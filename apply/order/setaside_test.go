@@ -35,11 +35,11 @@ func TestOnlyDependentStepsAreSetAside(t *testing.T) {
 				plan.Changes = append(plan.Changes, roll, change(diff.InPlace, template(group.Name)))
 			}
 
-			steps := SetAside(Steps(plan, nil), []topology.Ref{tc.stopped.Ref()})
+			steps := SkipStopped(Steps(plan, nil), []topology.Ref{tc.stopped.Ref()})
 
 			var got, want []topology.Ref
 			for _, step := range steps {
-				if step.SetAside {
+				if step.Skipped {
 					got = append(got, step.Change.Ref)
 				}
 			}

@@ -49,22 +49,22 @@ func (inst Instance) isMember() bool { return !inst.Detached && !inst.Leaving }
 type Group struct {
 	// Desired is the group's desired capacity without its surge, and with the failed launches that an autoscaler has canceled.
 	Desired int
-	// Raised is how many instances the group has, or launches, beyond Desired.
-	Raised    int
-	Instances []Instance
-	Settings  topology.RollingUpdate
+	// CurrentSurge is how many instances the group has, or launches, beyond Desired.
+	CurrentSurge int
+	Instances    []Instance
+	Settings     topology.RollingUpdate
 
 	// ExceedsCapacity is true if the group has more members than Auto Scaling wants, and only scale-in protection keeps them.
 	ExceedsCapacity bool
-	// CanarySpent is true if the group has given up a working instance, and no new one has been ready since.
-	CanarySpent bool
+	// CanaryLost is true if the group has given up a working instance, and no new one has been ready since.
+	CanaryLost bool
 	// NeedsRoom is true if the old instances take no pods, as after a restore of etcd. The first drain might then never end, so
 	// the canary is launched before it, even if maxSurge is zero.
 	NeedsRoom bool
 	// RunsQuorate is true if the service has a pod in the group. The group then surges by one even if maxSurge is zero: an evicted
 	// service cannot terminate the instance whose replacement it needs to run again.
 	RunsQuorate bool
-	// CannotSurge is true for a node pool of Karpenter. It overrides maxSurge, CanarySpent, NeedsRoom and RunsQuorate.
+	// CannotSurge is true for a node pool of Karpenter. It overrides maxSurge, CanaryLost, NeedsRoom and RunsQuorate.
 	CannotSurge bool
 }
 

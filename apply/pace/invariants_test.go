@@ -26,7 +26,7 @@ func TestNoBatchExceedsMaxSurgeOrMaxUnavailable(t *testing.T) {
 		for desired := range 4 {
 			for raised := range 3 {
 				for settings := range 9 {
-					group := Group{Desired: desired, Raised: raised, Instances: instances, Settings: limits(settings/3, settings%3)}
+					group := Group{Desired: desired, CurrentSurge: raised, Instances: instances, Settings: limits(settings/3, settings%3)}
 					if err := checkBatch(group, Next(group)); err != nil {
 						t.Fatalf("%v\ngroup: %+v\nbatch: %+v", err, group, Next(group))
 					}
@@ -77,13 +77,13 @@ func checkBatch(group Group, batch Batch) error {
 	switch {
 	case taken > 0 && available < group.Desired-unavailable:
 		return fmt.Errorf("only %d instances would work", available)
-	case batch.Surge > 0 && batch.Surge <= group.Raised:
+	case batch.Surge > 0 && batch.Surge <= group.CurrentSurge:
 		return errors.New("the surge does not raise the group")
 	case batch.Surge > 0 && surge == 0:
 		return errors.New("the group surges without maxSurge")
 	case hasCanary && batch.Surge > surge+deregistering, !hasCanary && batch.Surge > surge+1:
 		return errors.New("the surge exceeds maxSurge")
-	case !hasCanary && len(batch.Start)+max(0, batch.Surge-group.Raised) > 1:
+	case !hasCanary && len(batch.Start)+max(0, batch.Surge-group.CurrentSurge) > 1:
 		return errors.New("several instances launch before the new template has worked")
 	case remaining == 0 && batch.Surge > 0:
 		return errors.New("the group surges although nothing is old")
@@ -108,8 +108,8 @@ func TestRandomRolloutsEndWithNewInstancesInBalancedZones(t *testing.T) {
 		if slices.Max(sizes)-slices.Min(sizes) > 1 {
 			t.Fatalf("seed %d: the zones end with %v instances", seed, sim.countPerZone())
 		}
-		if got := len(sim.group.Instances); got != sim.group.Desired || sim.group.Raised != 0 {
-			t.Fatalf("seed %d: the group ends with %d instances and a surge of %d, want %d and none", seed, got, sim.group.Raised, sim.group.Desired)
+		if got := len(sim.group.Instances); got != sim.group.Desired || sim.group.CurrentSurge != 0 {
+			t.Fatalf("seed %d: the group ends with %d instances and a surge of %d, want %d and none", seed, got, sim.group.CurrentSurge, sim.group.Desired)
 		}
 	}
 }
@@ -177,7 +177,7 @@ func (s *simulation) planLeftFromSurge() {
 }
 
 func (s *simulation) apply(batch Batch) {
-	s.group.Raised = max(s.group.Raised, batch.Surge)
+	s.group.CurrentSurge = max(s.group.CurrentSurge, batch.Surge)
 	ending := listEnding(s.group)
 	unreplaced := SelectUnreplaced(s.group, ending)
 
@@ -195,7 +195,7 @@ func (s *simulation) apply(batch Batch) {
 			inst.Draining, inst.Deregistering, inst.Blocked = false, false, true
 		case slices.Contains(unreplaced, inst.ID):
 			inst.Leaving = !isWaiting
-			s.group.Raised -= boolToInt(inst.Leaving)
+			s.group.CurrentSurge -= boolToInt(inst.Leaving)
 		case slices.Contains(ending, inst.ID):
 			inst.Leaving = !isWaiting
 			inst.Detached = inst.Detached || isWaiting
@@ -220,7 +220,7 @@ func (s *simulation) advanceAWS(turn int) {
 	if turn < 100 && s.IntN(40) == 0 {
 		s.group.Desired++
 	}
-	for range s.group.Desired + s.group.Raised - members {
+	for range s.group.Desired + s.group.CurrentSurge - members {
 		s.launch(Instance{})
 	}
 }

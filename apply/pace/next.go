@@ -34,7 +34,7 @@ func Next(group Group) Batch {
 	switch {
 	case state.canaryReady:
 		batch.Start = state.startReplacements(state.freeSlots(), len(state.old))
-		if surge := state.wantedSurge(nil); surge > state.Raised {
+		if surge := state.wantedSurge(nil); surge > state.CurrentSurge {
 			batch.Surge = surge
 		}
 	case state.isCanaryInFlight():
@@ -60,14 +60,14 @@ func (s groupState) startCanary() (start []string, surge int) {
 	// The canary may exceed maxSurge by one. Say a group of 4 with maxSurge 1 has 5 nodes, because a budget has blocked a drain for an
 	// earlier commit. Within maxSurge, the next commit would have to terminate a working node to find out that its template does not
 	// boot. It launches a sixth instead.
-	maySurge := s.maxSurge > 0 || s.NeedsRoom || s.CanarySpent
-	if maySurge && !s.CannotSurge && s.Raised <= s.maxSurge {
-		return nil, s.Raised + 1
+	maySurge := s.maxSurge > 0 || s.NeedsRoom || s.CanaryLost
+	if maySurge && !s.CannotSurge && s.CurrentSurge <= s.maxSurge {
+		return nil, s.CurrentSurge + 1
 	}
 
 	// If someone lowers the desired capacity from 7 to 3, scale-in protection keeps six old nodes. No canary launches until three have
 	// gone, and they are no loss.
-	if s.CanarySpent && !s.ExceedsCapacity {
+	if s.CanaryLost && !s.ExceedsCapacity {
 		return nil, 0
 	}
 	return s.startReplacements(s.freeSlots(), 1), 0
@@ -76,7 +76,7 @@ func (s groupState) startCanary() (start []string, surge int) {
 // isCanaryInFlight reports whether a replacement has already started: an instance is draining or new, or the group
 // has yet to launch one. It is called only while no new instance is ready.
 func (s groupState) isCanaryInFlight() bool {
-	if s.members < s.Desired+s.Raised {
+	if s.members < s.Desired+s.CurrentSurge {
 		return true
 	}
 	return slices.ContainsFunc(s.Instances, func(inst Instance) bool {
@@ -158,7 +158,7 @@ func (s groupState) startReplacements(slots, limit int) (ids []string) {
 
 // waitReason explains why nothing can be done although the group has old instances.
 func (s groupState) waitReason() condition.Condition {
-	if s.CanarySpent && !s.canaryReady {
+	if s.CanaryLost && !s.canaryReady {
 		return condition.Of(condition.CanaryLost)
 	}
 	return condition.Of(condition.PaceWaits, "ready", s.available, "needed", s.Desired-s.maxUnavailable)

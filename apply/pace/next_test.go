@@ -72,19 +72,19 @@ func TestARolloutBeginsWithOneCanary(t *testing.T) {
 		},
 		{
 			name:      "nothing more happens until it has launched",
-			group:     Group{Desired: 2, Raised: 1, Settings: limits(2, 1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: limits(2, 1)},
 			instances: []Instance{old("a1"), old("b1")},
 			wantWait:  condition.CanaryFirst,
 		},
 		{
 			name:      "nor until it is Ready",
-			group:     Group{Desired: 2, Raised: 1, Settings: limits(2, 1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: limits(2, 1)},
 			instances: []Instance{old("a1"), old("b1"), fresh("a2").notReady()},
 			wantWait:  condition.CanaryFirst,
 		},
 		{
 			name:      "nor until it is validated",
-			group:     Group{Desired: 2, Raised: 1, Settings: limits(2, 1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: limits(2, 1)},
 			instances: []Instance{old("a1"), old("b1"), fresh("a2").validating()},
 			wantWait:  condition.CanaryFirst,
 		},
@@ -108,13 +108,13 @@ func TestARolloutBeginsWithOneCanary(t *testing.T) {
 		},
 		{
 			name:      "a second commit gets a canary although the first still uses the surge",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1").blocked(), old("b1"), old("a2")},
 			want:      Batch{Surge: 2},
 		},
 		{
 			name:      "a third commit does not raise the group further",
-			group:     Group{Desired: 2, Raised: 2, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 2, Settings: maxSurge(1)},
 			instances: []Instance{old("a1"), old("b1"), old("a2"), old("b2")},
 			want:      Batch{Start: []string{"a1"}},
 		},
@@ -126,31 +126,31 @@ func TestARolloutBeginsWithOneCanary(t *testing.T) {
 		},
 		{
 			name:      "a group that has given up an instance surges for its next canary",
-			group:     Group{Desired: 2, Settings: maxUnavailable(1), CanarySpent: true},
+			group:     Group{Desired: 2, Settings: maxUnavailable(1), CanaryLost: true},
 			instances: []Instance{old("a1"), old("b1")},
 			want:      Batch{Surge: 1},
 		},
 		{
 			name:      "it gives up no second instance that works",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxUnavailable(1), CanarySpent: true},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxUnavailable(1), CanaryLost: true},
 			instances: []Instance{old("a1"), old("b1"), old("a2")},
 			wantWait:  condition.CanaryLost,
 		},
 		{
 			name:      "it does give up one that a lower desired capacity has no room for",
-			group:     Group{Desired: 2, Raised: 2, ExceedsCapacity: true, Settings: maxSurge(1), CanarySpent: true},
+			group:     Group{Desired: 2, CurrentSurge: 2, ExceedsCapacity: true, Settings: maxSurge(1), CanaryLost: true},
 			instances: []Instance{old("a1"), old("b1"), old("a2"), old("b2")},
 			want:      Batch{Start: []string{"a1"}},
 		},
 		{
 			name:      "it does give up a broken one",
-			group:     Group{Desired: 2, Settings: maxUnavailable(1), CanarySpent: true},
+			group:     Group{Desired: 2, Settings: maxUnavailable(1), CanaryLost: true},
 			instances: []Instance{old("a1"), old("b1").notReady()},
 			want:      Batch{Start: []string{"b1"}},
 		},
 		{
 			name:      "it goes on once a new instance works",
-			group:     Group{Desired: 2, Settings: maxUnavailable(1), CanarySpent: true},
+			group:     Group{Desired: 2, Settings: maxUnavailable(1), CanaryLost: true},
 			instances: []Instance{old("a1"), fresh("b1")},
 			want:      Batch{Start: []string{"a1"}},
 		},
@@ -192,25 +192,25 @@ func TestHowManyInstancesAreReplacedAtOnce(t *testing.T) {
 		},
 		{
 			name:      "each validated surge frees one instance",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1"), old("b1"), fresh("c1")},
 			want:      Batch{Start: []string{"a1"}},
 		},
 		{
 			name:      "the next waits for the successor of the last",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("b1"), fresh("c1"), fresh("a2").validating()},
 			wantWait:  condition.PaceWaits,
 		},
 		{
 			name:      "after the canary the group gets its whole surge",
-			group:     Group{Desired: 3, Raised: 1, Settings: maxSurge(2)},
+			group:     Group{Desired: 3, CurrentSurge: 1, Settings: maxSurge(2)},
 			instances: []Instance{old("a1"), old("b1"), old("c1"), fresh("c2")},
 			want:      Batch{Surge: 2, Start: []string{"a1"}},
 		},
 		{
 			name:      "the last successor waits while it could launch in a zone that has its new instance",
-			group:     Group{Desired: 3, Raised: 1, Settings: maxSurge(2)},
+			group:     Group{Desired: 3, CurrentSurge: 1, Settings: maxSurge(2)},
 			instances: []Instance{old("a1"), fresh("a2"), fresh("b2"), old("c1")},
 			want:      Batch{Start: []string{"c1"}},
 		},
@@ -222,7 +222,7 @@ func TestHowManyInstancesAreReplacedAtOnce(t *testing.T) {
 		},
 		{
 			name:      "an instance whose connections drain does not count against maxSurge",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1").deregistering(), old("b1"), fresh("b2")},
 			want:      Batch{Surge: 2, Continue: []string{"a1"}, MayPostpone: []string{"a1"}},
 		},
@@ -270,13 +270,13 @@ func TestHowManyInstancesAreReplacedAtOnce(t *testing.T) {
 		},
 		{
 			name:      "an instance that is validating goes if the group can spare it",
-			group:     Group{Desired: 1, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 1, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1").validating(), fresh("b1")},
 			want:      Batch{Start: []string{"a1"}},
 		},
 		{
 			name:      "it stays if the group needs it",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1").validating(), fresh("b1")},
 			wantWait:  condition.PaceWaits,
 		},
@@ -294,7 +294,7 @@ func TestHowManyInstancesAreReplacedAtOnce(t *testing.T) {
 		},
 		{
 			name:      "that surge does not make its batches larger",
-			group:     Group{Desired: 3, Raised: 1, Settings: maxUnavailable(2), RunsQuorate: true},
+			group:     Group{Desired: 3, CurrentSurge: 1, Settings: maxUnavailable(2), RunsQuorate: true},
 			instances: []Instance{old("a1"), old("b1"), old("c1"), fresh("d1")},
 			want:      Batch{Start: []string{"a1", "b1"}},
 		},
@@ -328,7 +328,7 @@ func TestWhichInstanceGoesFirst(t *testing.T) {
 }
 
 func TestWhichDrainsContinue(t *testing.T) {
-	raised := func(desired int) Group { return Group{Desired: desired, Raised: 1, Settings: maxSurge(1)} }
+	raised := func(desired int) Group { return Group{Desired: desired, CurrentSurge: 1, Settings: maxSurge(1)} }
 
 	runBatchCases(t, Next, []batchCase{
 		{
@@ -468,53 +468,53 @@ func TestWhichInstancesEndWithoutAReplacement(t *testing.T) {
 		},
 		{
 			name:      "none does while another needs the surge",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1").empty(), old("b1"), fresh("a2")},
 		},
 		{
 			name:      "the last one gives the surge back",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1").empty(), fresh("a2"), fresh("b1")},
 			want:      []string{"a1"},
 		},
 		{
 			name:      "it is replaced if its zone would be two short",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("b1").empty(), fresh("a1"), fresh("a2")},
 		},
 		{
 			name:      "of two, the one in the larger zone does",
-			group:     Group{Desired: 2, Raised: 1, Settings: limits(1, 1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: limits(1, 1)},
 			instances: []Instance{old("a1").empty(), old("b1").empty(), fresh("b2")},
 			want:      []string{"b1"},
 		},
 		{
 			name:      "a surge shrinks with the old instances that are left",
-			group:     Group{Desired: 2, Raised: 2, Settings: maxSurge(2)},
+			group:     Group{Desired: 2, CurrentSurge: 2, Settings: maxSurge(2)},
 			instances: []Instance{old("a1").empty(), old("b1"), fresh("a2"), fresh("b2")},
 			want:      []string{"a1"},
 		},
 		{
 			name:      "it gives the surge back if its successor could launch in a zone that has its new instance",
-			group:     Group{Desired: 3, Raised: 2, Settings: maxSurge(2)},
+			group:     Group{Desired: 3, CurrentSurge: 2, Settings: maxSurge(2)},
 			instances: []Instance{old("a1"), fresh("a2"), old("b1").empty(), fresh("b2"), old("c1")},
 			want:      []string{"b1"},
 		},
 		{
 			name:      "the old instances that follow do not count for their zones",
-			group:     Group{Desired: 2, Raised: 3, Settings: maxSurge(3)},
+			group:     Group{Desired: 2, CurrentSurge: 3, Settings: maxSurge(3)},
 			instances: []Instance{old("a1").empty(), old("b1"), old("b2"), fresh("a2"), fresh("b3")},
 			want:      []string{"a1"},
 		},
 		{
 			name:      "a canary beyond maxSurge is given back by the first",
-			group:     Group{Desired: 2, Raised: 1, Settings: maxUnavailable(1)},
+			group:     Group{Desired: 2, CurrentSurge: 1, Settings: maxUnavailable(1)},
 			instances: []Instance{old("a1").empty(), old("b1"), fresh("a2")},
 			want:      []string{"a1"},
 		},
 		{
 			name:      "a detached instance has no place in the group to give back",
-			group:     Group{Desired: 1, Raised: 1, Settings: maxSurge(1)},
+			group:     Group{Desired: 1, CurrentSurge: 1, Settings: maxSurge(1)},
 			instances: []Instance{old("a1").empty().detached(), fresh("a2"), fresh("a3")},
 		},
 	} {

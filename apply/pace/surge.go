@@ -80,11 +80,11 @@ func (s groupState) listDue(ending []string) []Instance {
 // a without a drain. So the instance in b is replaced, and one in a goes later.
 func SelectUnreplaced(group Group, ending []string) (ids []string) {
 	state := newGroupState(group)
-	spare := state.Raised - state.wantedSurge(ending)
+	spare := state.CurrentSurge - state.wantedSurge(ending)
 
 	// At the end of a rollout no old instance gets a replacement, so only the zones of the others matter.
 	perZone := maps.Clone(state.perZone)
-	if due := state.listDue(ending); state.Raised > len(due) {
+	if due := state.listDue(ending); state.CurrentSurge > len(due) {
 		for _, inst := range due {
 			perZone[inst.Zone]--
 		}

@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// JudgeAdvice returns a condition about a control-plane group with a remedy that is safe to follow. An operator who terminates an
+// WithSafeRemedy returns a condition about a control-plane group with a remedy that is safe to follow. An operator who terminates an
 // instance is not stopped by the gate, so the rules must be applied before that is advised.
-func JudgeAdvice(status health.ControlPlane, group topology.Ref, c condition.Condition) condition.Condition {
+func WithSafeRemedy(status health.ControlPlane, group topology.Ref, c condition.Condition) condition.Condition {
 	node := status.Node(group)
 	if !c.AdvisesTermination() || HoldsNoVolume(status, node) {
 		return c

@@ -33,7 +33,7 @@ func (s observed) withUnresponsive(members ...string) observed {
 	return s
 }
 
-func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
+func TestARemedyThatTerminatesIsCheckedLikeATermination(t *testing.T) {
 	outage := func() observed { return three().withSilence(context.DeadlineExceeded, etcdEvents, etcdMain) }
 
 	lastOfEvents := three().withSilence(nil, etcdEvents).withUnresponsive("b", "c").withHealth(etcdMain, "a", topology.MemberUnknown)
@@ -102,7 +102,7 @@ func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			status := tc.status.assess()
 
-			remedy := quorum.JudgeAdvice(status, status.Nodes[0].Group, condition.Of(condition.NodeInDoubt)).Remedy()
+			remedy := quorum.WithSafeRemedy(status, status.Nodes[0].Group, condition.Of(condition.NodeInDoubt)).Remedy()
 
 			if strings.Contains(remedy, "terminate") != tc.wantAdvice {
 				t.Errorf("remedy = %q, want a termination: %t", remedy, tc.wantAdvice)

@@ -21,37 +21,37 @@ import (
 )
 
 // NextForControlPlane returns the next repair action for a control-plane group. A termination still needs [ApplyGate].
-func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
+func NextForControlPlane(group input.ControlPlaneGroup) action.Remediation {
 	return applyRules(nodeRepairRules, node{ControlPlaneGroup: group}).For(group.Ref)
 }
 
 // NextForWorkers returns the next repair action for a group without etcd members. No worker is terminated during a pause.
-func NextForWorkers(group input.WorkerGroup, paused bool) action.Advice {
-	advice := applyRules(workerRepairRules, workers{WorkerGroup: group}).For(group.Ref)
-	if advice.Verb == action.VerbTerminate && paused {
-		advice.Verb = action.VerbWait
-		advice.Reason = advice.Reason.Suffix("; it is not replaced while the cluster is paused").WithActor(condition.Author)
+func NextForWorkers(group input.WorkerGroup, paused bool) action.Remediation {
+	remediation := applyRules(workerRepairRules, workers{WorkerGroup: group}).For(group.Ref)
+	if remediation.Verb == action.VerbTerminate && paused {
+		remediation.Verb = action.VerbWait
+		remediation.Reason = remediation.Reason.Suffix("; it is not replaced while the cluster is paused").WithActor(condition.Author)
 	}
-	return advice
+	return remediation
 }
 
 // ApplyGate turns the termination of a control-plane instance into a wait if the quorum gate is closed. It also does if another
 // instance is being terminated, which the observation does not show yet. It also keeps an operator from being told to terminate such a node.
-func ApplyGate(status health.ControlPlane, advice action.Advice, isTerminatingAnother bool) action.Advice {
-	if advice.Verb != action.VerbTerminate {
-		advice.Reason = quorum.JudgeAdvice(status, advice.Group, advice.Reason)
-		return advice
+func ApplyGate(status health.ControlPlane, remediation action.Remediation, isTerminatingAnother bool) action.Remediation {
+	if remediation.Verb != action.VerbTerminate {
+		remediation.Reason = quorum.WithSafeRemedy(status, remediation.Group, remediation.Reason)
+		return remediation
 	}
 
-	advice.Broken = true
-	if verdict := quorum.CheckRemoval(status, advice.Group); verdict.Answer != quorum.Proceed {
-		return advice.WaitFor(verdict.Reason.WithSubject(advice.Group).WithSince(advice.Reason.Since))
+	remediation.Broken = true
+	if verdict := quorum.CheckRemoval(status, remediation.Group); verdict.Answer != quorum.Proceed {
+		return remediation.BlockedBy(verdict.Reason.WithSubject(remediation.Group).WithSince(remediation.Reason.Since))
 	}
 	if isTerminatingAnother {
-		advice.Verb = action.VerbWait
-		advice.Reason = advice.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
+		remediation.Verb = action.VerbWait
+		remediation.Reason = remediation.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
 	}
-	return advice
+	return remediation
 }
 
 // RecordTermination returns what to write before a broken instance is terminated. The mark keeps its replacement from being
@@ -65,36 +65,36 @@ func RecordTermination(group input.Group, instance string) action.Decision {
 	return action.Do(action.Mark{Group: group.Ref.Name, Key: topology.TagTerminated, Value: mark})
 }
 
-// A repairRule returns a remediation for a group, or the zero Advice if it does not apply.
-type repairRule[G any] func(G) action.Advice
+// A repairRule returns a remediation for a group, or the zero Remediation if it does not apply.
+type repairRule[G any] func(G) action.Remediation
 
-// applyRules returns the advice of the first rule that applies to the facts about a group.
-func applyRules[G any](rules []repairRule[G], facts G) action.Advice {
+// applyRules returns the remediation of the first rule that applies to the facts about a group.
+func applyRules[G any](rules []repairRule[G], facts G) action.Remediation {
 	for _, rule := range rules {
-		advice := rule(facts)
-		if advice.Verb == noAction {
-			return action.Advice{}
+		remediation := rule(facts)
+		if remediation.Verb == noAction {
+			return action.Remediation{}
 		}
-		if advice.Verb != "" {
-			return advice
+		if remediation.Verb != "" {
+			return remediation
 		}
 	}
-	return action.Advice{}
+	return action.Remediation{}
 }
 
 // noAction is returned by a rule to skip all later rules without a remediation. Callers never see it.
 const noAction action.Verb = "nothing"
 
-// noActionIf returns noAction if skip is set. Otherwise it returns the zero Advice, so that later rules apply.
-func noActionIf(skip bool) action.Advice {
+// noActionIf returns noAction if skip is set. Otherwise it returns the zero Remediation, so that later rules apply.
+func noActionIf(skip bool) action.Remediation {
 	if skip {
-		return action.Advice{Verb: noAction}
+		return action.Remediation{Verb: noAction}
 	}
-	return action.Advice{}
+	return action.Remediation{}
 }
 
 // reportLaunchFailure reports why the group cannot launch an instance. canHalt says that this may halt its rollout.
-func reportLaunchFailure(group input.Group, canHalt bool) action.Advice {
+func reportLaunchFailure(group input.Group, canHalt bool) action.Remediation {
 	explanation, who := health.ExplainLaunchFailure(group.Launch.Failure, group.Spec)
 	reason := condition.Of(condition.GroupCannotLaunch,
 		"group", group.Ref,
@@ -104,15 +104,15 @@ func reportLaunchFailure(group input.Group, canHalt bool) action.Advice {
 	if canHalt && group.IsTemplateUnproven() {
 		reason.Until = group.LaunchDeadline()
 	}
-	return action.Advice{Verb: action.VerbWait, Reason: reason}
+	return action.Remediation{Verb: action.VerbWait, Reason: reason}
 }
 
 // clearRepairMarks lets a group whose nodes work forget its earlier repairs. A rollout does that when it ends.
-func clearRepairMarks(group input.Group) action.Advice {
+func clearRepairMarks(group input.Group) action.Remediation {
 	if group.Marks.IsRolling || group.RolloutPending || len(ListObsoleteMarks(group)) == 0 {
-		return action.Advice{Verb: noAction}
+		return action.Remediation{Verb: noAction}
 	}
-	return action.Advice{Verb: action.VerbClearMarks}
+	return action.Remediation{Verb: action.VerbClearMarks}
 }
 
 // ListObsoleteMarks returns the keys of the tags that [action.VerbClearMarks] removes. A halt keeps those of its rollout.

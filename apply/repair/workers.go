@@ -26,14 +26,14 @@ var workerRepairRules = []repairRule[workers]{
 }
 
 // skipIfTemplateFailed repairs nothing in a halted group until it is rolled back. A successor would fail too.
-func (w workers) skipIfTemplateFailed() action.Advice {
+func (w workers) skipIfTemplateFailed() action.Remediation {
 	return noActionIf(w.Marks.IsHalted && w.Version != w.Marks.Halt.LastGoodVersion)
 }
 
 // checkLaunches reports failed launches of a group that is below its desired capacity.
-func (w workers) checkLaunches() action.Advice {
+func (w workers) checkLaunches() action.Remediation {
 	if !w.CannotLaunch() {
-		return action.Advice{}
+		return action.Remediation{}
 	}
 
 	canHalt := w.ControlPlaneHealthy && !w.HasReadyNewInstance()
@@ -41,19 +41,21 @@ func (w workers) checkLaunches() action.Advice {
 }
 
 // skipUntilCanaryIsReady repairs nothing until an instance of a new launch template is ready.
-func (w workers) skipUntilCanaryIsReady() action.Advice {
+func (w workers) skipUntilCanaryIsReady() action.Remediation {
 	return noActionIf(w.IsTemplateUnproven() && !w.HasReadyNewInstance())
 }
 
-func (w workers) handleHealthyGroup() action.Advice {
+func (w workers) handleHealthyGroup() action.Remediation {
 	if !w.IsFull() {
-		return action.Advice{}
+		return action.Remediation{}
 	}
 	return clearRepairMarks(w.Group)
 }
 
 // skipIfControlPlaneDown terminates no worker while none can join.
-func (w workers) skipIfControlPlaneDown() action.Advice { return noActionIf(!w.ControlPlaneHealthy) }
+func (w workers) skipIfControlPlaneDown() action.Remediation {
+	return noActionIf(!w.ControlPlaneHealthy)
+}
 
 // establishedAgeFactor times the time limit for becoming ready is the age from which an instance has probably joined at some
 // time. It may then have pods that cannot be drained.
@@ -77,9 +79,9 @@ func (w workers) exceedsTerminationLimit(worker health.Worker) bool {
 // terminateUnjoined terminates the oldest instance that never joined the cluster, fails at least two health checks, and
 // succeeds in none. It does so only while no other instance is booting. After maxConsecutiveTerminations it waits for an
 // operator: more instances do not fix a problem that keeps every new one from joining.
-func (w workers) terminateUnjoined() action.Advice {
+func (w workers) terminateUnjoined() action.Remediation {
 	var late []health.Worker
-	fallback := action.Advice{Verb: noAction}
+	fallback := action.Remediation{Verb: noAction}
 	for _, worker := range w.ActiveInstances() {
 		isLeftToRollout := w.RolloutPending && !worker.New // it replaces broken old instances first
 		if worker.Joined || isLeftToRollout {
@@ -88,7 +90,7 @@ func (w workers) terminateUnjoined() action.Advice {
 
 		switch {
 		case !groupstatus.IsLate(worker.Launched, w.ReadyLimit(), w.Now):
-			return action.Advice{Verb: noAction} // still booting: wait to see whether it joins
+			return action.Remediation{Verb: noAction} // still booting: wait to see whether it joins
 		case w.mayTerminate(worker) && health.IsConfirmedBroken(worker.HealthChecks), w.exceedsTerminationLimit(worker):
 			late = append(late, worker)
 		default:
@@ -115,27 +117,27 @@ func RemoveWorker(group input.Group, instance string) action.RemoveWorkers {
 }
 
 // terminateWithinLimit terminates an instance that has not joined, or waits for an operator if that is one too many.
-func (w workers) terminateWithinLimit(worker health.Worker) action.Advice {
+func (w workers) terminateWithinLimit(worker health.Worker) action.Remediation {
 	if w.exceedsTerminationLimit(worker) {
 		failures := fmt.Sprintf("instance %s of %s never joined (it %s), nor did %d before it",
 			worker.ID, w.Ref, worker.NotReadyReason, w.Marks.Terminated.Count)
 		reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
-		return action.Advice{Verb: action.VerbWait, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
+		return action.Remediation{Verb: action.VerbWait, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
 	}
 
 	failure := fmt.Sprintf("instance %s of %s did not join within %s (it %s)",
 		worker.ID, w.Ref, printable.Duration(w.ReadyLimit()), worker.NotReadyReason)
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
-	return action.Advice{Verb: action.VerbTerminate, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
+	return action.Remediation{Verb: action.VerbTerminate, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
 }
 
 // reportUnconfirmed reports an instance that has not joined, but that Quorate may not terminate.
-func (w workers) reportUnconfirmed(worker health.Worker) action.Advice {
+func (w workers) reportUnconfirmed(worker health.Worker) action.Remediation {
 	reason := condition.Of(condition.WorkerNotReady,
 		"instance", worker.ID,
 		"group", w.Ref,
 		"why", worker.NotReadyReason,
 		"doubt", health.DescribeDoubt(worker.HealthChecks),
 	)
-	return action.Advice{Verb: action.VerbWait, Instance: worker.ID, Advisory: true, Reason: reason}
+	return action.Remediation{Verb: action.VerbWait, Instance: worker.ID, Advisory: true, Reason: reason}
 }

@@ -15,7 +15,7 @@ import (
 // etcd-manager has deleted all commands, which it does after copying the last key. It records IDs, so that a replacement is never
 // mistaken for its predecessor.
 func planFence(in Input, record Restore) Transition {
-	if wait := condition.First(awaitQuorum(in, record), awaitJoining(in, record)); wait.IsSet() {
+	if wait := condition.First(checkQuorum(in, record), checkJoined(in, record)); wait.IsSet() {
 		return Transition{Decision: action.Wait(wait)}
 	}
 
@@ -47,8 +47,8 @@ func planFence(in Input, record Restore) Transition {
 	return Transition{Record: record}
 }
 
-// awaitQuorum returns a condition unless every restored etcd cluster has a healthy majority.
-func awaitQuorum(in Input, record Restore) condition.Condition {
+// checkQuorum returns a condition unless every restored etcd cluster has a healthy majority.
+func checkQuorum(in Input, record Restore) condition.Condition {
 	for _, backup := range record.Backups {
 		listed, healthy := in.Current.MemberNames(backup.Etcd)
 		if len(listed) == 0 || 2*len(healthy) <= len(listed) {
@@ -58,8 +58,8 @@ func awaitQuorum(in Input, record Restore) condition.Condition {
 	return condition.Condition{}
 }
 
-// awaitJoining returns a condition while a new node still has time for its members to become healthy.
-func awaitJoining(in Input, record Restore) condition.Condition {
+// checkJoined returns a condition while a new node still has time for its members to become healthy.
+func checkJoined(in Input, record Restore) condition.Condition {
 	for _, node := range in.Current.Nodes {
 		isHealthy := !slices.ContainsFunc(node.Members, func(m health.Member) bool { return m.Health != topology.MemberHealthy })
 		if node.Instance != "" && !isHealthy && in.At.Sub(node.Launched) < deadZoneWait {
@@ -96,7 +96,7 @@ func enforceFence(in Input, record Restore) Transition {
 		return next
 	}
 
-	next.Wait = awaitQuorum(in, record)
+	next.Wait = checkQuorum(in, record)
 	next.Verify = !next.Wait.IsSet()
 	return next
 }

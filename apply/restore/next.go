@@ -85,8 +85,8 @@ func Next(in Input, record Restore) Transition {
 // filesPerBackup counts the files of a complete backup: the data and its metadata.
 const filesPerBackup = 2
 
-// awaitBackups returns a condition if etcd-manager or an S3 lifecycle rule has removed a backup since it was verified.
-func awaitBackups(in Input, record Restore) condition.Condition {
+// checkBackups returns a condition if etcd-manager or an S3 lifecycle rule has removed a backup since it was verified.
+func checkBackups(in Input, record Restore) condition.Condition {
 	for _, backup := range record.Backups {
 		if in.BackupFiles[backup.Etcd] < filesPerBackup {
 			return condition.Of(condition.RestoreBackupGone, "backup", backup.Name, "etcd", backup.Etcd)

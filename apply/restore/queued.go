@@ -22,7 +22,7 @@ func leaveQueue(in Input, record Restore) Transition {
 	if !resolved {
 		return Transition{Decision: action.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))}
 	}
-	if wait := condition.First(in.PauseCheck, awaitBackups(in, record)); wait.IsSet() {
+	if wait := condition.First(in.PauseCheck, checkBackups(in, record)); wait.IsSet() {
 		return Transition{Decision: action.Wait(wait)}
 	}
 

@@ -24,7 +24,7 @@ func startControlPlane(in Input, record Restore) Transition {
 		next.Actions = []action.Action{action.BestEffort(actions)}
 		return next
 	}
-	if gone := awaitBackups(in, record); gone.IsSet() {
+	if gone := checkBackups(in, record); gone.IsSet() {
 		return Transition{Decision: action.Do(action.BestEffort(actions)).ThenWait(gone)}
 	}
 
@@ -78,7 +78,7 @@ func startGroups(in Input, record Restore) (actions []action.Action, awaited str
 			continue
 		}
 
-		if awaitsTemplate(in.Cluster, group, want) {
+		if needsTemplate(in.Cluster, group, want) {
 			awaited = "the new launch template of " + name
 			if !in.Mode.AppliesPlan() {
 				awaited += ", which needs the manifests to be applied: resume the cluster, or run quorate apply"
@@ -94,8 +94,8 @@ func startGroups(in Input, record Restore) (actions []action.Action, awaited str
 	return actions, awaited
 }
 
-// awaitsTemplate reports whether a group must not start yet, because it is to get another launch template first.
-func awaitsTemplate(in input.Cluster, have topology.AutoScalingGroup, recorded Group) bool {
+// needsTemplate reports whether a group must not start yet, because it is to get another launch template first.
+func needsTemplate(in input.Cluster, have topology.AutoScalingGroup, recorded Group) bool {
 	if in.Mode.AppliesPlan() {
 		return in.MaySwitchEarly(have.Ref(), input.Idle)
 	}

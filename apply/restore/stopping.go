@@ -20,7 +20,7 @@ const (
 
 // stopControlPlane writes the restore commands once no etcd-manager is left that could execute them, and no old volume.
 func stopControlPlane(in Input, record Restore) Transition {
-	decision := action.Wait(awaitBackups(in, record)).
+	decision := action.Wait(checkBackups(in, record)).
 		Then(terminateAPIServers(in, record)).
 		Then(retireVolumes(in, record))
 	if decision.Wait.IsSet() {

@@ -24,13 +24,13 @@ func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.C
 	group := seen.findGroup(ref)
 	instance := seen.subjects[id]
 
-	// Replacing a damaged or failed worker may be what ends the current problems, so it does not wait for them. maxUnavailable, the
+	// Replacing a superseded or failed worker may be what ends the current problems, so it does not wait for them. maxUnavailable, the
 	// disruption budgets and the protection of last replicas still apply.
-	isDamaged := slices.Contains(s.validations[ref].Damaged, id)
+	isSuperseded := slices.Contains(s.validations[ref].Superseded, id)
 	switch {
-	case isDamaged && seen.node(id).Ready:
-		return seen.awaitFailingFix(group)
-	case isDamaged, slices.Contains(s.validations[ref].Failed, id):
+	case isSuperseded && seen.node(id).Ready:
+		return seen.checkFix(group)
+	case isSuperseded, slices.Contains(s.validations[ref].Failed, id):
 		return condition.Condition{}
 	}
 
@@ -40,17 +40,17 @@ func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.C
 	if instance.isFromEarlierCommit && seen.subjects.has(func(each subject) bool { return each.isFailing }) {
 		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
 	}
-	return condition.First(seen.awaitOtherGroups(group), s.Record.awaitCanary(seen, group, id, drains))
+	return condition.First(seen.checkOtherGroups(group), s.Record.checkCanary(seen, group, id, drains))
 }
 
-// awaitFailingFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
+// checkFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
 // no node since the commit. The new nodes of other groups count too, because pods move between groups. A revert does not wait for those.
-func (a *assessment) awaitFailingFix(group trackedGroup) condition.Condition {
+func (a *assessment) checkFix(group trackedGroup) condition.Condition {
 	isFixed := map[string]bool{}
 	for id, instance := range a.instances {
 		isNew := !a.record.Baseline.Instances[id]
 		counts := instance.Owner() == group.Ref || (isNew && !a.isReverted(group))
-		if name := a.node(id).Name; name != "" && counts && !a.in.Fates[id].IsOld() {
+		if name := a.node(id).Name; name != "" && counts && !a.in.Dispositions[id].IsOld() {
 			isFixed[name] = true
 		}
 	}
@@ -64,10 +64,10 @@ func (a *assessment) awaitFailingFix(group trackedGroup) condition.Condition {
 	return condition.First(waits...)
 }
 
-// awaitOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
+// checkOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
 // yet. Such a worker group still counts as rolling, and blocks other worker groups only if quorate.dev/parallel-groups is used
 // up.
-func (a *assessment) awaitOtherGroups(group trackedGroup) condition.Condition {
+func (a *assessment) checkOtherGroups(group trackedGroup) condition.Condition {
 	var first condition.Condition
 	rolling := 1 // the group itself
 	for _, other := range a.plan.groups {
@@ -81,7 +81,7 @@ func (a *assessment) awaitOtherGroups(group trackedGroup) condition.Condition {
 			continue
 		}
 
-		wait := a.awaitGroupSize(other, 0)
+		wait := a.checkGroupSize(other, 0)
 		if !wait.IsSet() {
 			continue
 		}
@@ -104,9 +104,9 @@ func (a *assessment) awaitOtherGroups(group trackedGroup) condition.Condition {
 func (a *assessment) listBlockers(instance subject, drains bool) []condition.Condition {
 	isolated := a.subjects.areWorkerFailuresIsolated()
 
-	first := a.record.FirstDrains[instance.group]
-	awaitsFirstDrain := drains && first != nil && !first.Passed
-	mayOverlap := instance.role == topology.Worker && !awaitsFirstDrain
+	first := a.record.DrainCanaries[instance.group]
+	needsDrainCanary := drains && first != nil && !first.Passed
+	mayOverlap := instance.role == topology.Worker && !needsDrainCanary
 
 	return a.subjects.listWaits(func(other subject) bool {
 		switch {

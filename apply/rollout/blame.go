@@ -76,7 +76,7 @@ func (a *assessment) failsOnlyOnNewNodes(group trackedGroup, workload string) bo
 // hasWorkloadRecovered reports whether the workload for which a group has halted no longer speaks against its new nodes. Pods that have
 // returned to old nodes do not show that.
 func (a *assessment) hasWorkloadRecovered(group trackedGroup, workload string) bool {
-	if !a.in.Mode.AppliesPlan() || a.AwaitEvidence().IsSet() {
+	if !a.in.Mode.AppliesPlan() || a.CheckPodsKnown().IsSet() {
 		return false
 	}
 

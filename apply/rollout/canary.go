@@ -12,15 +12,15 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// Probation has the canaries of a rollout. The other nodes wait until those have shown that the change does no harm. Whether a
+// CanaryStatus has the canaries of a rollout. The other nodes wait until those have shown that the change does no harm. Whether a
 // template boots at all is tracked without Kubernetes, in [groupstatus.BootCanary].
-type Probation struct {
+type CanaryStatus struct {
 	// Canaries has the first node replacement of each role, from the start of its drain.
 	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
 	// LabelCanaries has the first node of each group that has got new labels in place. The control plane has one, for all its groups.
 	LabelCanaries map[topology.Ref]*Canary `json:"labelCanaries,omitempty"`
-	// FirstDrains has the first drain of each worker group.
-	FirstDrains map[topology.Ref]*FirstDrain `json:"firstDrains,omitempty"`
+	// DrainCanaries has the first node that each worker group has drained.
+	DrainCanaries map[topology.Ref]*DrainCanary `json:"firstDrains,omitempty"`
 	// Bake is how long everything must stay healthy after the first node of a role is replaced. It comes from the last reconcile
 	// that applied the plan.
 	Bake time.Duration `json:"bake,omitempty"`
@@ -37,8 +37,9 @@ type Canary struct {
 	Passed       bool      `json:"passed,omitempty"`
 }
 
-// A FirstDrain is the first node that a group drains. It shows whether evicted pods run on a group's new nodes. Until it has passed, the group drains one node at a time.
-type FirstDrain struct {
+// A DrainCanary is the first node that a group drains. It shows whether evicted pods run on the new nodes. Until it has passed,
+// the group drains one node at a time.
+type DrainCanary struct {
 	Instance string `json:"instance"`
 	// EndedAt is when the instance was first seen to be empty or gone.
 	EndedAt time.Time `json:"endedAt,omitzero"`
@@ -47,7 +48,7 @@ type FirstDrain struct {
 
 // updateCanaries counts how long each canary's replacement has been healthy, and resets that time if it is not. The canary
 // succeeds once the time reaches the configured bake time.
-func (p *Probation) updateCanaries(a *assessment) {
+func (p *CanaryStatus) updateCanaries(a *assessment) {
 	if !a.in.Mode.AppliesPlan() && p.Bake > 0 {
 		return // the checks are not evaluated
 	}
@@ -72,7 +73,7 @@ func (p *Probation) updateCanaries(a *assessment) {
 }
 
 // advanceBake counts one observation of a canary.
-func (p *Probation) advanceBake(canary *Canary, now time.Time, isHealthy bool) {
+func (p *CanaryStatus) advanceBake(canary *Canary, now time.Time, isHealthy bool) {
 	if !isHealthy {
 		canary.HealthySince = time.Time{}
 		return
@@ -83,7 +84,7 @@ func (p *Probation) advanceBake(canary *Canary, now time.Time, isHealthy bool) {
 }
 
 // updateLabelCanary bakes the first node that has got a group's new labels. A revert has none.
-func (p *Probation) updateLabelCanary(a *assessment, change diff.Change) {
+func (p *CanaryStatus) updateLabelCanary(a *assessment, change diff.Change) {
 	canaries := p.LabelCanaries
 	labeled := newLabelRollout(Input{Cluster: a.in}, change).labeled
 	isTried := slices.ContainsFunc(labeled, func(instance diff.RelabeledInstance) bool { return instance.GetsNewLabels })
@@ -95,11 +96,11 @@ func (p *Probation) updateLabelCanary(a *assessment, change diff.Change) {
 	case canary == nil && isTried && !p.hasBakedInOtherZone(a, change):
 		canaries[change.Ref] = &Canary{Group: change.Ref, HealthySince: a.in.At}
 	case canary != nil && !canary.Passed:
-		p.advanceBake(canary, a.in.At, isTried && !a.awaitRelabeledNodes(change).IsSet())
+		p.advanceBake(canary, a.in.At, isTried && !a.checkRelabeledNodes(change).IsSet())
 	}
 }
 
-func (p *Probation) hasBakedInOtherZone(a *assessment, change diff.Change) bool {
+func (p *CanaryStatus) hasBakedInOtherZone(a *assessment, change diff.Change) bool {
 	for group, canary := range p.LabelCanaries {
 		if canary.Passed && a.findGroup(group).Role == topology.ControlPlane {
 			return diff.HostsEtcdMember(change.Want)
@@ -123,7 +124,7 @@ func (canary *Canary) isReplaced(a *assessment) bool {
 	}
 
 	// If the surge was launched before the record began, its replacement is in the baseline and is never validated.
-	if isShort := a.awaitGroupSize(a.findGroup(canary.Group), 0).IsSet(); !isShort {
+	if isShort := a.checkGroupSize(a.findGroup(canary.Group), 0).IsSet(); !isShort {
 		return true
 	}
 	return a.hasValidatedNewNode(canary.Group)
@@ -131,20 +132,20 @@ func (canary *Canary) isReplaced(a *assessment) bool {
 
 func (a *assessment) hasValidatedNewNode(group topology.Ref) bool {
 	return slices.ContainsFunc(topology.ActiveInstances(group, a.in.Instances), func(instance topology.Instance) bool {
-		return a.record.Validated[instance.ID] && !a.in.Fates[instance.ID].IsOld()
+		return a.record.Validated[instance.ID] && !a.in.Dispositions[instance.ID].IsOld()
 	})
 }
 
-// updateFirstDrains lets a group's drain canary pass once its pods run again. While another group keeps pods moving, it is enough that
+// updateDrainCanaries lets a group's drain canary pass once its pods run again. While another group keeps pods moving, it is enough that
 // they have had their time to start: one that is still missing then blocks all drains by itself.
-func (p *Probation) updateFirstDrains(a *assessment) {
+func (p *CanaryStatus) updateDrainCanaries(a *assessment) {
 	isMoving := a.record.Workloads.Has(func(entry eviction.Entry) bool { return entry.Moving })
 
-	for group, drain := range p.FirstDrains {
+	for group, drain := range p.DrainCanaries {
 		_, exists := a.instances[drain.Instance]
 		switch {
 		case exists && !a.isDraining(drain.Instance):
-			delete(p.FirstDrains, group) // its node was returned to service
+			delete(p.DrainCanaries, group) // its node was returned to service
 		case !a.runsPods(drain.Instance) && !drain.Passed:
 			drain.EndedAt = cmp.Or(drain.EndedAt, a.in.At)
 			drain.Passed = !isMoving || a.in.At.Sub(drain.EndedAt) >= kube.StartupTime
@@ -152,10 +153,10 @@ func (p *Probation) updateFirstDrains(a *assessment) {
 	}
 }
 
-// awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
+// checkCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
 // healthy for the configured time. Without a bake time, the canary's own group may launch its surge meanwhile. With one, the surge
 // would only stand empty.
-func (p *Probation) awaitCanary(a *assessment, group trackedGroup, id string, drains bool) condition.Condition {
+func (p *CanaryStatus) checkCanary(a *assessment, group trackedGroup, id string, drains bool) condition.Condition {
 	plan := a.plan
 	canary := p.Canaries[group.Role]
 	if canary == nil {
@@ -173,11 +174,11 @@ func (p *Probation) awaitCanary(a *assessment, group trackedGroup, id string, dr
 	if canary.Passed || isPartOfCanary {
 		return condition.Condition{}
 	}
-	return condition.First(p.awaitBake(canary), condition.Of(condition.CanaryFirst))
+	return condition.First(p.checkBake(canary), condition.Of(condition.CanaryFirst))
 }
 
-// awaitBake returns a wait while the bake time of a canary runs. canary may be nil.
-func (p *Probation) awaitBake(canary *Canary) condition.Condition {
+// checkBake returns a wait while the bake time of a canary runs. canary may be nil.
+func (p *CanaryStatus) checkBake(canary *Canary) condition.Condition {
 	if canary == nil || canary.Passed || canary.HealthySince.IsZero() || p.Bake == 0 {
 		return condition.Condition{}
 	}

@@ -14,7 +14,7 @@ import (
 func AddCapacity(in Input, step order.Step) action.Decision {
 	change := step.Change
 	have, exists := change.Have.(topology.AutoScalingGroup)
-	if !exists || !step.MayGoAhead || !in.Mode.AppliesPlan() {
+	if !exists || !step.MayRunEarly || !in.Mode.AppliesPlan() {
 		return action.Decision{}
 	}
 
@@ -44,7 +44,7 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 }
 
 // mayChangeTypesEarly reports whether an empty group may get its mixed instances policy ahead of its turn. A policy that comes with
-// a new template waits until the way back is saved, unless the old one launches nothing anyway.
+// a new template waits until the rollback point is saved, unless the old one launches nothing anyway.
 func mayChangeTypesEarly(in Input, change diff.Change) bool {
 	if in.HaltOf(change.Ref).IsSet() {
 		return false // that would undo the rollback

@@ -48,7 +48,7 @@ func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bo
 
 	// The gate can be open in an outage, for a single node. Its rollout still waits for the API unless the node has a fault.
 	rolloutProceeds := quorum.CheckRemoval(status, group).Answer == quorum.Proceed && len(node.Faults) > 0
-	if rolloutProceeds || mustAwaitTurn(in, group) {
+	if rolloutProceeds || needsTurn(in, group) {
 		return DeadNode{}, false
 	}
 
@@ -59,8 +59,8 @@ func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bo
 	return requestReplacement(in, node)
 }
 
-// mustAwaitTurn reports whether a group has a new launch template that it may not get early, even if its current one fails.
-func mustAwaitTurn(in input.Cluster, group topology.Ref) bool {
+// needsTurn reports whether a group has a new launch template that it may not get early, even if its current one fails.
+func needsTurn(in input.Cluster, group topology.Ref) bool {
 	return in.Plan.Change(group).ChangesTemplateVersion() && !in.MaySwitchEarly(group, input.Failing)
 }
 
@@ -91,14 +91,14 @@ func hasLastingOutage(in input.Cluster) bool {
 }
 
 // ExplainUpgradeInOutage returns a condition if no replacement can be confirmed in an outage, because it would begin an upgrade
-// that cannot be undone. A halt, and [AwaitEmptyGroups], name their own way out.
+// that cannot be undone. A halt, and [CheckEmptyGroups], name their own way out.
 func ExplainUpgradeInOutage(in input.Cluster) condition.Condition {
-	if !hasLastingOutage(in) || in.Halt().IsSet() || AwaitEmptyGroups(in).IsSet() {
+	if !hasLastingOutage(in) || in.Halt().IsSet() || CheckEmptyGroups(in).IsSet() {
 		return condition.Condition{}
 	}
 
 	for _, node := range in.Health.Nodes {
-		if mustAwaitTurn(in, node.Group) {
+		if needsTurn(in, node.Group) {
 			return condition.Of(condition.UpgradeAwaitsQuorum, "outage", describeOutage(in.Health.FindOutage()))
 		}
 	}
@@ -135,8 +135,8 @@ func ListDeadNodes(in input.Cluster) (all []DeadNode) {
 	return all
 }
 
-// Wait returns what keeps the node from being replaced now, or zero.
-func (n DeadNode) Wait() condition.Condition {
+// CheckConfirmed returns what keeps the node from being replaced now, or zero.
+func (n DeadNode) CheckConfirmed() condition.Condition {
 	if n.Proven || n.Confirmation.Confirmed {
 		return condition.Condition{}
 	}

@@ -78,7 +78,7 @@ func TestWhichNodesAreOfferedInAnOutage(t *testing.T) {
 			var zones, text string
 			for _, dead := range rollout.ListDeadNodes(in) {
 				zones += dead.Zone
-				text += dead.Wait().String()
+				text += dead.CheckConfirmed().String()
 			}
 
 			if zones != c.wantZones {
@@ -97,15 +97,15 @@ func TestAConfirmationCoversOneNodeInOneOutage(t *testing.T) {
 	in.Health.At = in.Health.At.Add(time.Hour)
 
 	dead := rollout.ListDeadNodes(in)
-	if dead[0].Wait().IsSet() {
-		t.Errorf("the confirmed node waits: %s", dead[0].Wait())
+	if dead[0].CheckConfirmed().IsSet() {
+		t.Errorf("the confirmed node waits: %s", dead[0].CheckConfirmed())
 	}
-	if !dead[1].Wait().IsSet() {
+	if !dead[1].CheckConfirmed().IsSet() {
 		t.Error("the ID confirms another node")
 	}
 
 	in.OutageSince = in.OutageSince.Add(time.Hour)
-	if !rollout.ListDeadNodes(in)[0].Wait().IsSet() {
+	if !rollout.ListDeadNodes(in)[0].CheckConfirmed().IsSet() {
 		t.Error("the ID is valid in a later outage")
 	}
 }

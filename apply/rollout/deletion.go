@@ -15,7 +15,7 @@ func deleteResource(in Input, change diff.Change) action.Decision {
 	group, isGroup := change.Have.(topology.AutoScalingGroup)
 	switch {
 	case deletesWorkers(change) && len(change.Old) > 0:
-		return action.Wait(in.workerHold(change)).Then(action.Do(removeOld(change, group, nil, condition.Condition{})))
+		return action.Wait(in.checkWorkerRemoval(change)).Then(action.Do(removeOld(change, group, nil, condition.Condition{})))
 	case deletesWorkers(change):
 		return action.Do(action.CheckPause{}, action.DeleteWorkers{Group: group})
 	case isGroup:
@@ -48,9 +48,9 @@ func keepForRollback(in input.Cluster, change diff.Change) action.Decision {
 	return action.Decision{}
 }
 
-// awaitRemainingCapacity blocks the deletion of a worker group, and of resources attached to it, until the remaining groups
+// requireRemainingCapacity blocks the deletion of a worker group, and of resources attached to it, until the remaining groups
 // are up. A renamed group is one deletion and one creation, and its pods need the new group.
-func awaitRemainingCapacity(in input.Cluster, change diff.Change) action.Decision {
+func requireRemainingCapacity(in input.Cluster, change diff.Change) action.Decision {
 	group, deleted := deletedWorkerGroup(in, change)
 	if !deleted {
 		return action.Decision{}

@@ -29,7 +29,7 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 	}
 
 	if e.in.Kubernetes.OnlySystemPods {
-		return e.AwaitEvidence()
+		return e.CheckPodsKnown()
 	}
 
 	limit := 1
@@ -40,7 +40,7 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 	busy := map[string]bool{}
 	for other, instance := range e.instances {
 		// An empty node no longer counts, unless it has no successor. Its pods may then have to return to it.
-		counts := e.runsPods(other) || e.in.Fates[other] == groupstatus.Remove
+		counts := e.runsPods(other) || e.in.Dispositions[other] == groupstatus.Remove
 		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other) && counts
 		if e.claimed[other] || drainsReadyWorker {
 			busy[instance.Owner().Name] = true
@@ -68,16 +68,16 @@ func (e *Evictions) describeDrain(id string) eviction.Request {
 	return eviction.Request{
 		Node:      e.node(id).Name,
 		IsRemoval: e.record.Removal.Drains[id] != nil,
-		AwaitsFix: func(node eviction.Node) bool {
+		IsYetToFix: func(node eviction.Node) bool {
 			return e.subjects[id].isFromEarlierCommit && e.subjects[node.Instance].isFromEarlierCommit && node.Draining.IsZero()
 		},
 		CannotWait: func(pod kube.Pod) bool { return e.needsReplacementNode(pod, e.instances[id]) },
 	}
 }
 
-// AwaitOtherReplicas returns a condition if the drain of an instance must keep a pod of a workload whose other pods fail on their
+// CheckOtherReplicas returns a condition if the drain of an instance must keep a pod of a workload whose other pods fail on their
 // nodes.
-func (e *Evictions) AwaitOtherReplicas(id string) condition.Condition {
+func (e *Evictions) CheckOtherReplicas(id string) condition.Condition {
 	if e.removals.acceptsPendingPods() {
 		return condition.Condition{}
 	}
@@ -87,20 +87,20 @@ func (e *Evictions) AwaitOtherReplicas(id string) condition.Condition {
 // ExplainKept returns why the workloads of the pods that the drain of an instance keeps have not recovered, or zero.
 func (e *Evictions) ExplainKept(id string, kept []string) condition.Condition {
 	if _, isStranded := e.removals.stranded[id]; isStranded && len(kept) > 0 {
-		return e.removals.AwaitEvictedPods(id)
+		return e.removals.CheckEvictedPods(id)
 	}
 
 	var waits []condition.Condition
 	for _, pod := range e.ledger.PodsOn(e.node(id).Name) {
 		if evicted := e.subjects[evictedPrefix+pod.Workload]; evicted.isFailing && slices.Contains(kept, pod.Name) {
-			waits = append(waits, evicted.wait())
+			waits = append(waits, evicted.describe())
 		}
 	}
 	return condition.First(sortByUrgency(waits)...)
 }
 
-// AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
-func (e *Evictions) AwaitsFix(id string) bool {
+// NeedsFixFirst reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
+func (e *Evictions) NeedsFixFirst(id string) bool {
 	return !e.subjects[id].isFromEarlierCommit && e.subjects.has(func(s subject) bool { return s.isFromEarlierCommit })
 }
 
@@ -108,11 +108,11 @@ func (e *Evictions) AwaitsFix(id string) bool {
 func (e *Evictions) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
 	group := e.findGroup(cmp.Or(instance.Group, instance.Pool))
 	isReplacedOnlyOnceGone := !group.Ref.IsZero() && !group.GrowsForPods
-	if !isReplacedOnlyOnceGone || e.in.Fates[instance.ID] == groupstatus.Remove || !e.ledger.HasUnscheduledPod(pod.Workload) {
+	if !isReplacedOnlyOnceGone || e.in.Dispositions[instance.ID] == groupstatus.Remove || !e.ledger.HasUnscheduledPod(pod.Workload) {
 		return false
 	}
 
-	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to judge by.
+	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to assess by.
 	hasNewNode := false
 	for _, other := range topology.ActiveInstances(group.Ref, e.in.Instances) {
 		node := e.node(other.ID)

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts
+// listSupersededWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts
 // or fixes it. For a group that is only changed twice, and works, it returns none.
-func (a *assessment) listDamagedWorkers(group trackedGroup) (ids []string) {
+func (a *assessment) listSupersededWorkers(group trackedGroup) (ids []string) {
 	isDraining := false
 	for _, instance := range a.listOldWorkers(group.Ref) {
 		isFromThisRollout := !a.record.Baseline.Instances[instance.ID] && !a.record.Baseline.Templates[instance.Template]
@@ -69,7 +69,7 @@ func (v *view) listFailedWorkers(group trackedGroup) (ids []string, blamesTempla
 // listOldWorkers returns the instances of a group that the plan replaces or removes, except those in its warm pool.
 func (v *view) listOldWorkers(group topology.Ref) (old []topology.Instance) {
 	for _, instance := range v.in.Instances {
-		if v.in.Fates[instance.ID].IsOld() && instance.Owner() == group && !instance.IsInWarmPool() {
+		if v.in.Dispositions[instance.ID].IsOld() && instance.Owner() == group && !instance.IsInWarmPool() {
 			old = append(old, instance)
 		}
 	}

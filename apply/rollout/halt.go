@@ -11,33 +11,33 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 )
 
-// NextForControlPlane returns whether a control-plane group finishes, halts or rolls back now. Empty advice leaves the group to repairs.
-func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
+// NextForControlPlane returns whether a control-plane group finishes, halts or rolls back now. An empty remediation leaves the group to repairs.
+func NextForControlPlane(group input.ControlPlaneGroup) action.Remediation {
 	if group.Marks.IsHalted {
 		return rollBackControlPlane(group).For(group.Ref)
 	}
 
-	advice := decideHalt(group.Group, controlPlaneEvidence(group))
-	if advice.IsEmpty() && isControlPlaneRolled(group) {
-		advice.Verb = action.VerbClearMarks
+	remediation := decideHalt(group.Group, controlPlaneEvidence(group))
+	if remediation.IsEmpty() && isControlPlaneRolled(group) {
+		remediation.Verb = action.VerbClearMarks
 	}
-	return advice.For(group.Ref)
+	return remediation.For(group.Ref)
 }
 
 // NextForWorkers is like [NextForControlPlane] for a group without etcd members.
-func NextForWorkers(group input.WorkerGroup) action.Advice {
+func NextForWorkers(group input.WorkerGroup) action.Remediation {
 	if group.Marks.IsHalted {
 		return rollBackWorkers(group).For(group.Ref)
 	}
 
-	advice := decideHalt(group.Group, workerEvidence(group))
-	if advice.IsEmpty() && areWorkersRolled(group) {
-		advice.Verb = action.VerbClearMarks
+	remediation := decideHalt(group.Group, workerEvidence(group))
+	if remediation.IsEmpty() && areWorkersRolled(group) {
+		remediation.Verb = action.VerbClearMarks
 	}
-	return advice.For(group.Ref)
+	return remediation.For(group.Ref)
 }
 
-// isControlPlaneRolled reports whether a group's attempt is over, so that it no longer needs its way back.
+// isControlPlaneRolled reports whether a group's attempt is over, so that it no longer needs its rollback point.
 func isControlPlaneRolled(group input.ControlPlaneGroup) bool {
 	works := len(group.Problems) == 0 && !group.Health.Unvalidated
 	isUpToDate := group.OnlyInstance().Version == group.Version && !group.RolloutPending
@@ -62,17 +62,17 @@ func areWorkersRolled(group input.WorkerGroup) bool {
 }
 
 // decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.
-func decideHalt(group input.Group, seen evidence) action.Advice {
+func decideHalt(group input.Group, seen evidence) action.Remediation {
 	if !group.IsTemplateUnproven() {
-		return action.Advice{} // there is no new template to blame
+		return action.Remediation{} // there is no new template to blame
 	}
 	if group.HasForeignTemplate && !group.HasNewerTemplate {
-		return action.Advice{} // a rollback would overwrite drift that the plan may not correct
+		return action.Remediation{} // a rollback would overwrite drift that the plan may not correct
 	}
 
 	if group.Refusal != "" && !group.HasNewerTemplate {
 		reason := condition.Of(condition.TemplateRefused, "group", group.Ref, "version", group.Version, "why", group.Refusal)
-		return action.Advice{Verb: action.VerbHalt, Rule: "template-refused", Reason: reason.WithActor(condition.Service)}
+		return action.Remediation{Verb: action.VerbHalt, Rule: "template-refused", Reason: reason.WithActor(condition.Service)}
 	}
 
 	failure, hasFailed := findTemplateFailure(group, seen)
@@ -89,7 +89,7 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 		"version", group.Version,
 		"why", failure.why,
 	)
-	return action.Advice{
+	return action.Remediation{
 		Verb:     action.VerbHalt,
 		Rule:     failure.rule,
 		Instance: failure.instance,
@@ -99,9 +99,9 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 
 // haltForWorkload halts a group on whose new nodes a workload fails, so that it launches no more of them. If it cannot roll back, the
 // regression still stops the drains.
-func haltForWorkload(group input.Group) action.Advice {
+func haltForWorkload(group input.Group) action.Remediation {
 	if group.Health.Workload == "" || group.HasNewerTemplate || group.Marks.RolledFrom.Irreversible {
-		return action.Advice{}
+		return action.Remediation{}
 	}
 
 	reason := condition.Of(condition.RollHalts,
@@ -110,7 +110,7 @@ func haltForWorkload(group input.Group) action.Advice {
 		"version", group.Version,
 		"why", group.Health.HaltCause,
 	)
-	return action.Advice{Verb: action.VerbHalt, Rule: "health-regressed", KeepsNodes: true, Reason: reason}
+	return action.Remediation{Verb: action.VerbHalt, Rule: "health-regressed", KeepsNodes: true, Reason: reason}
 }
 
 // A templateFailure says by which rule a new launch template has failed.
@@ -137,7 +137,7 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 		return templateFailure{
 			rule:     "two-checks-failed",
 			why:      seen.failedChecks,
-			since:    group.Trial.ReadySince(seen.instance.Launched),
+			since:    group.BootCanary.ReadySince(seen.instance.Launched),
 			instance: seen.instance.ID,
 		}, true
 
@@ -154,15 +154,15 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 		return templateFailure{
 			rule:     "canary-not-ready",
 			why:      "instance " + late.ID + " " + late.NotReadyReason,
-			since:    group.Trial.ReadySince(late.Launched),
+			since:    group.BootCanary.ReadySince(late.Launched),
 			instance: late.ID,
 		}, true
 
-	case seen.isTrialOver: // any new worker would be late by now, so none is left
+	case seen.isTimeOver: // any new worker would be late by now, so none is left
 		return templateFailure{
 			rule:  "canary-removed",
 			why:   "each new instance was removed before it became ready",
-			since: group.Trial.Start,
+			since: group.BootCanary.Start,
 		}, true
 	}
 	return templateFailure{}, false
@@ -173,14 +173,14 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 // Say version 2 does not boot, and a commit with the fix arrives before its time limit is over, but cannot be written yet. A halt
 // blames the manifests that are being applied, which are now those of the fix. [HasFix] would find no change since, and the fix would
 // wait for a confirmation.
-func abandonTemplate(group input.Group, why string) action.Advice {
+func abandonTemplate(group input.Group, why string) action.Remediation {
 	from := group.Marks.RolledFrom
 	if from.Irreversible {
-		return action.Advice{}
+		return action.Remediation{}
 	}
 
 	reason := condition.Of(condition.GroupStepsBack, "story", why, "group", group.Ref, "version", from.Version)
-	return action.Advice{Verb: action.VerbRollBackGroup, Reason: reason}
+	return action.Remediation{Verb: action.VerbRollBackGroup, Reason: reason}
 }
 
 // evidence is what the instances of a group say about its new launch template.
@@ -197,8 +197,8 @@ type evidence struct {
 	failedChecks string
 	// lateCanary is a new worker that is not ready in time, while no other new one is ready.
 	lateCanary health.Worker
-	// isTrialOver is set if the template's time limit is over, and no new worker is ready.
-	isTrialOver bool
+	// isTimeOver is set if the template's time limit is over, and no new worker is ready.
+	isTimeOver bool
 }
 
 func controlPlaneEvidence(group input.ControlPlaneGroup) evidence {
@@ -220,7 +220,7 @@ func controlPlaneEvidence(group input.ControlPlaneGroup) evidence {
 	}
 
 	// A retry needs a new instance, so the one that has failed is left to a repair.
-	if seen.instance.Launched.Before(group.Trial.RetriedAt) && health.IsConfirmedBroken(group.HealthChecks) {
+	if seen.instance.Launched.Before(group.BootCanary.RetriedAt) && health.IsConfirmedBroken(group.HealthChecks) {
 		seen.isInconclusive = true
 	}
 	return seen
@@ -249,6 +249,6 @@ func workerEvidence(group input.WorkerGroup) evidence {
 	}
 
 	// Even an instance that was launched now would be late.
-	seen.isTrialOver = group.IsLate(group.Now)
+	seen.isTimeOver = group.IsLate(group.Now)
 	return seen
 }

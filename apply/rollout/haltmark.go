@@ -46,7 +46,7 @@ func (r Record) HaltMark(in input.Cluster, group input.Group, instance string) g
 	}
 
 	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
-	refusedBeforeLaunch := group.Refusal != "" && group.Trial.Start.IsZero()
+	refusedBeforeLaunch := group.Refusal != "" && group.BootCanary.Start.IsZero()
 	neverLaunched := instance == "" && (launchesFail || refusedBeforeLaunch)
 	halt.Irreversible = group.Marks.RolledFrom.Irreversible && !neverLaunched
 	if !halt.Irreversible {
@@ -63,7 +63,7 @@ func appliesManifests(in input.Cluster, group topology.Ref) bool {
 
 // hashAttemptedManifests returns the digests of the manifests that a group's attempt works for. Those that have to wait have not
 // been tried, and may be the fix.
-func hashAttemptedManifests(in input.Cluster, group topology.Ref, from groupstatus.WayBack) groupstatus.ManifestDigests {
+func hashAttemptedManifests(in input.Cluster, group topology.Ref, from groupstatus.RollbackPoint) groupstatus.ManifestDigests {
 	if from.Manifests.IsSet() && !appliesManifests(in, group) {
 		return from.Manifests
 	}

@@ -115,7 +115,7 @@ func TestHasFix(t *testing.T) {
 		}
 
 		attempt := failed.input(t, input.ModeApply)
-		from := groupstatus.WayBack{At: time.Now(), Version: "1", Digest: failed.template().Digest(), Manifests: hashManifests(attempt, ref)}
+		from := groupstatus.RollbackPoint{At: time.Now(), Version: "1", Digest: failed.template().Digest(), Manifests: hashManifests(attempt, ref)}
 		group := input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: groupstatus.Marks{RolledFrom: from}}
 
 		in := next.input(t, input.ModeApply)
@@ -151,7 +151,7 @@ func TestARevertThatWasMarkedButNotWrittenEndsTheHalt(t *testing.T) {
 	bad := rendering{text: "bad", instanceType: "m5.2xlarge"}
 
 	in := good.input(t, input.ModeFinishInFlight)
-	from := groupstatus.WayBack{At: time.Now(), Version: "1", Digest: good.template().Digest(), Manifests: hashManifests(in, ref)}
+	from := groupstatus.RollbackPoint{At: time.Now(), Version: "1", Digest: good.template().Digest(), Manifests: hashManifests(in, ref)}
 	in.Topology = bad.input(t, input.ModeApply).Want
 	in.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: {RolledFrom: from}}
 	in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{good.template().Ref(): {"1": {Digest: from.Digest}}}

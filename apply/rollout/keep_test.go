@@ -12,7 +12,7 @@ import (
 
 func TestAKeyPairStaysWhileAGroupCanRollBack(t *testing.T) {
 	group := topology.AutoScalingGroup{Name: "nodes"}
-	rolled := topology.Tags{topology.TagRolledFrom: groupstatus.WayBack{At: time.Now(), Version: "1"}.String()}
+	rolled := topology.Tags{topology.TagRolledFrom: groupstatus.RollbackPoint{At: time.Now(), Version: "1"}.String()}
 	for name, c := range map[string]struct {
 		marks   topology.Tags
 		desired int

@@ -8,7 +8,7 @@ import (
 )
 
 // rebuild corrects a new record if the groups' tags show that the rollout has begun already. The attempt is halted, but
-// its nodes are still judged: they may have to be rolled back, and a revert replaces them first.
+// its nodes are still assessed: they may have to be rolled back, and a revert replaces them first.
 func (r *Record) rebuild(v *view) {
 	for _, group := range v.plan.groups {
 		began := findRolloutStart(v.in, group.Ref)

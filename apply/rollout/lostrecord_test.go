@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-func TestNewNodesAreStillJudgedWithoutTheRecord(t *testing.T) {
+func TestNewNodesAreStillAssessedWithoutTheRecord(t *testing.T) {
 	tests := []struct {
 		name      string
 		failing   string
@@ -35,7 +35,7 @@ func TestNewNodesAreStillJudgedWithoutTheRecord(t *testing.T) {
 			r := newRollout(t)
 			r.reconcile(1)
 
-			from := groupstatus.WayBack{At: r.in.At, Version: "1"}
+			from := groupstatus.RollbackPoint{At: r.in.At, Version: "1"}
 			r.in.Facts.Marks = map[topology.Ref]groupstatus.Marks{groupA: groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: from.String()})}
 			r.startRollout()
 			r.replace("i-a1")

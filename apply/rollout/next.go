@@ -40,12 +40,12 @@ type Input struct {
 
 // admit is [input.Cluster.Admit] with the halts that the repairs of this reconcile have added.
 func (in Input) admit(act admission.Action, change diff.Change) condition.Condition {
-	obstacles := in.ObstaclesTo(change)
-	obstacles[admission.ClusterHalt] = condition.First(in.Blocked, obstacles[admission.ClusterHalt])
+	blockers := in.ListBlockers(change)
+	blockers[admission.ClusterHalt] = condition.First(in.Blocked, blockers[admission.ClusterHalt])
 	if in.ReadMarks(change.Ref, in.Live.Marks).IsHalted {
-		obstacles[admission.GroupHalt] = obstacles[admission.ClusterHalt]
+		blockers[admission.GroupHalt] = blockers[admission.ClusterHalt]
 	}
-	return obstacles.Admit(act)
+	return blockers.Admit(act)
 }
 
 // NeedsControlPlane reports whether a step can take nodes out of service, and so depends on [Input.Current].
@@ -80,17 +80,17 @@ func Next(in Input, state *State, step order.Step) action.Decision {
 	case change.Effect == diff.Roll:
 		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, state, change, group))
 	case change.ReplacesKarpenterNodes():
-		wait := condition.First(in.workerHold(change), state.awaitNodePoolChange())
+		wait := condition.First(in.checkWorkerRemoval(change), state.checkNodePoolChange())
 		return action.Wait(wait).
 			Then(action.Do(action.CheckPause{})).
 			Then(changeResource(in, step))
 	case isGated(change) && change.Relabels():
-		return awaitGate(change).Then(relabelGroup(in, state, change))
+		return requireGate(change).Then(relabelGroup(in, state, change))
 	case isGated(change):
-		return awaitGate(change).Then(changeResource(in, step))
+		return requireGate(change).Then(changeResource(in, step))
 	}
 
-	return awaitRemainingCapacity(in.Cluster, change).
+	return requireRemainingCapacity(in.Cluster, change).
 		Then(keepForRollback(in.Cluster, change)).
 		Then(changeResource(in, step))
 }
@@ -100,15 +100,15 @@ func isGated(change diff.Change) bool {
 	return change.Effect == diff.InPlace && disruption.NeedsGate(change)
 }
 
-// awaitGate returns the check of the quorum gate for a change. Another node that is out of service would keep the gate closed.
-func awaitGate(change diff.Change) action.Decision {
+// requireGate returns the check of the quorum gate for a change. Another node that is out of service would keep the gate closed.
+func requireGate(change diff.Change) action.Decision {
 	return action.Do(action.ReturnToService{Working: change.Ref}, action.CheckGate{Group: change.Ref, What: DescribeChange(change)})
 }
 
-// workerHold returns why no worker may be removed. The order of the steps is not enough: the plan has no step for the last
+// checkWorkerRemoval returns why no worker may be removed. The order of the steps is not enough: the plan has no step for the last
 // control-plane node once its old instance is gone, but its replacement may still fail and roll back.
-func (in Input) workerHold(change diff.Change) condition.Condition {
-	return condition.First(in.admit(admission.Finish, change), in.Current.AwaitReady())
+func (in Input) checkWorkerRemoval(change diff.Change) condition.Condition {
+	return condition.First(in.admit(admission.Finish, change), in.Current.CheckReady())
 }
 
 // changeResource returns the actions of a step that replaces no instance.
@@ -127,8 +127,8 @@ func changeResource(in Input, step order.Step) action.Decision {
 	case diff.Delete:
 		return decision.Then(deleteResource(in, change)).Then(action.Do(action.FinishTakeover{Step: step}))
 	case diff.Replace:
-		awaitCreation := condition.Of(condition.LeftToNext, "why", "the resource has been deleted, and is yet to be created again")
-		return decision.Then(deleteResource(in, change)).ThenWait(awaitCreation)
+		creationPending := condition.Of(condition.LeftToNext, "why", "the resource has been deleted, and is yet to be created again")
+		return decision.Then(deleteResource(in, change)).ThenWait(creationPending)
 	case diff.Retire:
 		return failStep("an etcd volume is deleted only with its cluster")
 	default:

@@ -94,7 +94,7 @@ var upgrades = wants(func(g *topology.AutoScalingGroup) { g.KubernetesVersion = 
 func describe(d action.Decision) string {
 	for _, a := range d.Actions {
 		if a, is := a.(action.ReplaceControlPlaneNode); is {
-			return "replace: " + action.Wait(a.Hold).Then(a.Update).String()
+			return "replace: " + action.Wait(a.Blocker).Then(a.Update).String()
 		}
 	}
 	return strings.TrimPrefix(d.String(), "ReturnToService ")
@@ -113,7 +113,7 @@ func TestNext(t *testing.T) {
 		variations []variation
 		want       string
 	}{
-		"the way back is recorded first":          {workers, nil, "ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},
+		"the rollback point is recorded first":    {workers, nil, "ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},
 		"Terraform has pinned the group":          {workers, []variation{pinned}, "ArchiveBootFiles Mark FollowLatest RemoveWorkers"},
 		"AWS has not checked the template":        {workers, []variation{begun, written}, "CorrectBootFiles wait:LeftToNext"},
 		"AWS has accepted it":                     {workers, []variation{begun, written, accepted}, "CorrectBootFiles RemoveWorkers"},

@@ -17,18 +17,18 @@ import (
 // drainNodePool removes the old instances of one of Karpenter's groups. Karpenter launches whatever their pods need.
 func drainNodePool(in Input, state *State, change diff.Change) action.Decision {
 	pool, _ := change.Have.(topology.NodePool)
-	decision := action.Do(action.ReturnToService{}).ThenWait(in.workerHold(change))
+	decision := action.Do(action.ReturnToService{}).ThenWait(in.checkWorkerRemoval(change))
 
 	// Until Karpenter has its new addon, it would launch the next node from the old one, or into a pool that is being deleted.
 	if writesKarpenterAddon(in.Plan) {
 		return decision.ThenWait(condition.Of(condition.LeftToNext, "why", "Karpenter gets its new addon before a node is drained"))
 	}
 	if addon := state.seen.subjects[karpenterSubject]; addon.isFailing && state.Record.Active {
-		return decision.ThenWait(addon.wait())
+		return decision.ThenWait(addon.describe())
 	}
 
 	roll := removeOld(change, pool, nil, in.admit(admission.TakeOut, change))
-	return decision.Then(awaitRemainingCapacity(in.Cluster, change)).Then(action.Do(roll))
+	return decision.Then(requireRemainingCapacity(in.Cluster, change)).Then(action.Do(roll))
 }
 
 // karpenterSubject is the key under which the health of Karpenter's addon is tracked.
@@ -49,9 +49,9 @@ func (a *assessment) hasFailingPool() bool {
 	return a.subjects.has(func(s subject) bool { return s.hasRegressed() && a.belongsToNodePools(s.id) })
 }
 
-// awaitNodePoolChange returns what the write of Karpenter's addon must wait for, or zero if it may go ahead. It waits like a
+// checkNodePoolChange returns what the write of Karpenter's addon must wait for, or zero if it may go ahead. It waits like a
 // replacement, unless only Karpenter's own nodes are failing. Nothing rolls a node pool back, so the write is then the only fix.
-func (s *State) awaitNodePoolChange() condition.Condition {
+func (s *State) checkNodePoolChange() condition.Condition {
 	failsInPool := func(each subject) bool { return each.isFailing && s.seen.belongsToNodePools(each.id) }
 	failsElsewhere := func(each subject) bool { return each.isFailing && !each.isBootingWorker() && !failsInPool(each) }
 	if s.seen.subjects.has(failsInPool) && !s.seen.subjects.has(failsElsewhere) {
@@ -96,7 +96,7 @@ func listTrackedPools(in input.Cluster) (groups []trackedGroup) {
 			Limit:             in.Rolling[ref].RecoveryLimit(),
 			Parallel:          in.Rolling[ref].ParallelGroups,
 			Changes:           change.Effect != diff.None || writesKarpenterAddon(in.Plan),
-			ReplacesInstances: len(change.Old) > 0 && !in.IsSetAside(ref),
+			ReplacesInstances: len(change.Old) > 0 && !in.IsSkipped(ref),
 		})
 	}
 	return groups

@@ -23,7 +23,7 @@ func TestABootingWorkerDoesNotLetKarpentersAddonSkipAWait(t *testing.T) {
 	r.in.Kubernetes.Nodes.ByInstance["i-booting"] = kube.Node{Name: "i-booting", Instance: "i-booting"}
 	r.reconcile(1)
 
-	if got := r.awaitNodePoolChange(); !got.Is(condition.Validating) {
-		t.Errorf("awaitNodePoolChange() = %q (%s), want Validating", got.MessageID, got)
+	if got := r.checkNodePoolChange(); !got.Is(condition.Validating) {
+		t.Errorf("checkNodePoolChange() = %q (%s), want Validating", got.MessageID, got)
 	}
 }

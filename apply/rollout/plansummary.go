@@ -81,8 +81,8 @@ type trackedGroup struct {
 
 	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
-	// Trial says from when Limit counts for a new node.
-	Trial groupstatus.Trial
+	// BootCanary says from when Limit counts for a new node.
+	BootCanary groupstatus.BootCanary
 	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
 
@@ -111,7 +111,7 @@ func listTrackedGroups(in input.Cluster) []trackedGroup {
 	return groups
 }
 
-// newTrackedGroup describes a desired group for judging the health of a rollout, using its observed state and its planned change.
+// newTrackedGroup describes a desired group for assessing the health of a rollout, using its observed state and its planned change.
 func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGroup {
 	ref := want.Ref()
 	current, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
@@ -119,7 +119,7 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 	marks := in.MarksOf(ref)
 	settings := in.Rolling[ref]
 	isReplaced := func(old diff.OldInstance) bool { return !old.Surplus && !old.IsInWarmPool() }
-	drainsNodes := want.Role != topology.Bastion && !in.IsSetAside(ref)
+	drainsNodes := want.Role != topology.Bastion && !in.IsSkipped(ref)
 
 	return trackedGroup{
 		Ref:               ref,
@@ -130,7 +130,7 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 		Min:               in.MinSize(want),
 		Desired:           in.SizeOf(ref),
 		Limit:             settings.RecoveryLimit(),
-		Trial:             in.Statuses[ref].Trial,
+		BootCanary:        in.Statuses[ref].BootCanary,
 		Parallel:          settings.ParallelGroups,
 		Changes:           change.Effect != diff.None,
 		ReplacesInstances: drainsNodes && slices.ContainsFunc(change.Old, isReplaced),

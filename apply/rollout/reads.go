@@ -25,14 +25,14 @@ func (r Record) NeedsAddons(in input.Cluster) bool {
 // waits for workers to boot, which is most of its time. No working node is drained on such an observation.
 func (r Record) NeedsAllPods(in input.Cluster, nodes actual.Nodes) bool {
 	in.Kubernetes.Nodes = nodes
-	return !r.onlyAwaitsBoot(in, summarizePlan(in))
+	return !r.isOnlyBooting(in, summarizePlan(in))
 }
 
-func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
+func (r Record) isOnlyBooting(in input.Cluster, plan planSummary) bool {
 	appliesSameChange := in.Mode.AppliesPlan() && r.Digest == plan.digest
-	isUnderWay := r.Active && r.Baseline.Observed && appliesSameChange
+	isInProgress := r.Active && r.Baseline.Observed && appliesSameChange
 	awaitsPods := r.Workloads.Has(eviction.Entry.IsAwaited) || !r.Removal.Halt.At.IsZero()
-	if !isUnderWay || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
+	if !isInProgress || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
 		return false
 	}
 
@@ -46,8 +46,8 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 	// These can be drained even if their groups can spare no node.
 	for _, instance := range in.Instances {
 		isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
-		hasNeverWorked := in.Fates[instance.ID].IsOld() && !r.IsValidated(instance.ID)
-		if isDraining || hasNeverWorked || in.Fates[instance.ID] == groupstatus.Remove {
+		hasNeverWorked := in.Dispositions[instance.ID].IsOld() && !r.IsValidated(instance.ID)
+		if isDraining || hasNeverWorked || in.Dispositions[instance.ID] == groupstatus.Remove {
 			return false
 		}
 	}

@@ -37,7 +37,7 @@ type Record struct {
 	// Groups has the size that each rolled group had before its instances were replaced.
 	Groups map[topology.Ref]int `json:"groups,omitempty"`
 
-	Probation
+	CanaryStatus
 
 	// Removal tracks the nodes that are removed other than by a rollout of their group.
 	Removal Removal `json:"removal,omitzero"`
@@ -120,7 +120,7 @@ func (r *Record) initMaps() {
 	initMap(&r.Groups)
 	initMap(&r.Canaries)
 	initMap(&r.LabelCanaries)
-	initMap(&r.FirstDrains)
+	initMap(&r.DrainCanaries)
 	initMap(&r.Causes)
 }
 

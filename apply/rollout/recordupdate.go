@@ -52,13 +52,13 @@ func (r *Record) syncRollout(v *view) {
 func (r *Record) startNewAttempt(v *view) {
 	r.Digest = v.plan.digest
 
-	r.restartTimers(v.in.At, func(id string) bool { return !r.awaitsValidation(v, id) })
+	r.restartTimers(v.in.At, func(id string) bool { return !r.needsValidation(v, id) })
 	for _, watch := range r.Watches {
 		watch.Inherited = true
 	}
 
 	clear(r.Canaries)
-	clear(r.FirstDrains)
+	clear(r.DrainCanaries)
 	maps.DeleteFunc(r.Causes, func(group topology.Ref, _ Cause) bool { return !v.findGroup(group).Halted })
 }
 
@@ -99,9 +99,9 @@ func (r *Record) recordAddons(v *view) {
 	}
 }
 
-// awaitsValidation reports whether a subject is an instance that is newer than the baseline, and has not yet been seen healthy
+// needsValidation reports whether a subject is an instance that is newer than the baseline, and has not yet been seen healthy
 // [requiredSuccesses] times in a row.
-func (r *Record) awaitsValidation(v *view, id string) bool {
+func (r *Record) needsValidation(v *view, id string) bool {
 	_, exists := v.instances[id]
 	return exists && !r.Baseline.Instances[id] && !r.Validated[id]
 }
@@ -116,7 +116,7 @@ func (r *Record) updateWatches(v *view, problems map[string]Problem) {
 		}
 
 		// A target needs minutes to become healthy. Its node proves itself meanwhile, and then lacks only one success.
-		if problem.Target && r.awaitsValidation(v, id) {
+		if problem.Target && r.needsValidation(v, id) {
 			watch.Successes = min(watch.Successes+weighObservation(v.in), requiredSuccesses-1)
 		} else {
 			watch.Successes = 0
@@ -129,7 +129,7 @@ func (r *Record) updateWatches(v *view, problems map[string]Problem) {
 		if _, failing := problems[id]; !failing {
 			watch.Successes += weighObservation(v.in)
 		}
-		if watch.Successes >= requiredSuccesses && r.awaitsValidation(v, id) {
+		if watch.Successes >= requiredSuccesses && r.needsValidation(v, id) {
 			r.Validated[id] = true
 		}
 

@@ -42,7 +42,7 @@ func relabelGroup(in Input, state *State, change diff.Change) action.Decision {
 
 	// A control-plane instance that has yet to read its boot files would wait for the old ones for ever, and its zone with it.
 	group, _ := change.Want.(topology.AutoScalingGroup)
-	if wait := awaitNodes(in, change); wait.IsSet() && group.Role == topology.ControlPlane {
+	if wait := checkNodesJoined(in, change); wait.IsSet() && group.Role == topology.ControlPlane {
 		return action.Wait(wait)
 	}
 
@@ -50,13 +50,13 @@ func relabelGroup(in Input, state *State, change diff.Change) action.Decision {
 	others, launching := splitLaunchSettings(change)
 	decision := updateSettings(others).Then(writeTemplate(in, group)).Then(updateSettings(launching))
 	if len(change.Relabeled) > 0 {
-		decision = decision.ThenWait(awaitReadBack(group.Ref()))
+		decision = decision.ThenWait(describeReadBack(group.Ref()))
 	}
 	return decision
 }
 
-// awaitNodes returns a wait if the labels of an instance change, and its node is unknown or has not joined.
-func awaitNodes(in Input, change diff.Change) condition.Condition {
+// checkNodesJoined returns a wait if the labels of an instance change, and its node is unknown or has not joined.
+func checkNodesJoined(in Input, change diff.Change) condition.Condition {
 	nodes := in.Kubernetes.Nodes
 	for _, instance := range change.Relabeled {
 		switch {
@@ -126,14 +126,14 @@ func relabelInstances(in Input, state *State, change diff.Change) action.Decisio
 		return decision.Then(labelNodes(in, reset)).ThenWait(wait)
 	}
 
-	if unhealthy := state.seen.awaitRelabeledNodes(change); unhealthy.IsSet() {
+	if unhealthy := state.seen.checkRelabeledNodes(change); unhealthy.IsSet() {
 		if reached := rollout.listCurable(state.seen.subjects); len(reached) > 0 {
 			return decision.Then(rollout.writeTags(reached, in.At)).ThenWait(progress)
 		}
 		return decision.ThenWait(unhealthy)
 	}
 
-	if baking := state.Record.awaitBake(state.Record.LabelCanaries[change.Ref]); baking.IsSet() {
+	if baking := state.Record.checkBake(state.Record.LabelCanaries[change.Ref]); baking.IsSet() {
 		return decision.ThenWait(baking)
 	}
 
@@ -142,15 +142,15 @@ func relabelInstances(in Input, state *State, change diff.Change) action.Decisio
 	}
 
 	finish := markInstances(rollout.labeled, func(topology.Relabel) topology.Relabel { return topology.Relabel{Version: rollout.version} })
-	return decision.Then(finish).ThenWait(awaitNodes(in, change))
+	return decision.Then(finish).ThenWait(checkNodesJoined(in, change))
 }
 
 // listCurable returns the queued nodes that an earlier commit has reached. They do not wait for health, because this commit may be what
 // restores it. Once a node fails with this commit's labels, that holds only for those that fail already.
-func (r labelRollout) listCurable(judged subjects) []diff.RelabeledInstance {
-	isSuspect := slices.ContainsFunc(r.labeled, judged.failsWithLabels)
+func (r labelRollout) listCurable(assessed subjects) []diff.RelabeledInstance {
+	isSuspect := slices.ContainsFunc(r.labeled, assessed.failsWithLabels)
 	return slices.DeleteFunc(slices.Clone(r.queued), func(instance diff.RelabeledInstance) bool {
-		return !instance.Relabel.IsPending() || (isSuspect && !judged.failsWithLabels(instance))
+		return !instance.Relabel.IsPending() || (isSuspect && !assessed.failsWithLabels(instance))
 	})
 }
 

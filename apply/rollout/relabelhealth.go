@@ -23,7 +23,7 @@ func hasStartedFor(pod kube.Pod, change topology.Relabel) bool {
 func (c *comparison) findLabelProblems() {
 	relabeled := map[string]topology.Instance{} // by the name of the node
 	for id, instance := range c.instances {
-		if node := c.node(id); node.Name != "" && instance.Relabel.IsPending() && !c.in.Fates[id].IsOld() {
+		if node := c.node(id); node.Name != "" && instance.Relabel.IsPending() && !c.in.Dispositions[id].IsOld() {
 			relabeled[node.Name] = instance
 		}
 	}
@@ -48,9 +48,9 @@ func (c *comparison) findLabelProblems() {
 	}
 }
 
-// awaitRelabeledNodes returns a wait while the new labels of a group may be doing harm: its relabeled nodes or their DaemonSet pods
+// checkRelabeledNodes returns a wait while the new labels of a group may be doing harm: its relabeled nodes or their DaemonSet pods
 // fail, or a workload or a check has got worse since the first of them.
-func (a *assessment) awaitRelabeledNodes(change diff.Change) condition.Condition {
+func (a *assessment) checkRelabeledNodes(change diff.Change) condition.Condition {
 	var began time.Time
 	isRelabeled := map[string]bool{}
 	failing := 0
@@ -71,7 +71,7 @@ func (a *assessment) awaitRelabeledNodes(change diff.Change) condition.Condition
 	if len(isRelabeled) == 0 || !change.ChangesNodeLabels() {
 		return condition.Condition{}
 	}
-	if wait := a.AwaitEvidence(); wait.IsSet() {
+	if wait := a.CheckPodsKnown(); wait.IsSet() {
 		return wait
 	}
 

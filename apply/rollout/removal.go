@@ -58,7 +58,7 @@ func (r *Removals) advance() {
 // remainingNodes returns the Ready nodes that are not surplus.
 func (r *Removals) remainingNodes() (nodes []kube.Node) {
 	for id, node := range r.nodes() {
-		if node.Ready && r.in.Fates[id] != groupstatus.Remove {
+		if node.Ready && r.in.Dispositions[id] != groupstatus.Remove {
 			nodes = append(nodes, node)
 		}
 	}
@@ -82,7 +82,7 @@ func (r *Removals) isHaltCauseGone() bool {
 		return true // capacity was added without a commit
 	}
 
-	toEvict := r.ledger.WorkloadsOn(func(node kube.Node) bool { return r.in.Fates[node.Instance] == groupstatus.Remove })
+	toEvict := r.ledger.WorkloadsOn(func(node kube.Node) bool { return r.in.Dispositions[node.Instance] == groupstatus.Remove })
 	return !toEvict[removal.Halt.Workload]
 }
 
@@ -97,8 +97,8 @@ func (r *Removals) Halt() condition.Condition {
 	return condition.Of(condition.RemovalHalted, "why", removal.Halt.Reason, "confirm", request.ID).WithSince(removal.Halt.At)
 }
 
-// AwaitCapacity is [Removals.RequestCapacity] for a group that is deleted. One without a Ready node has nothing to hand over.
-func (r *Removals) AwaitCapacity(group topology.Ref) condition.Condition {
+// RequestCapacityForDeletion is [Removals.RequestCapacity] for a group that is deleted. One without a Ready node has nothing to hand over.
+func (r *Removals) RequestCapacityForDeletion(group topology.Ref) condition.Condition {
 	isReady := func(instance diff.OldInstance) bool { return r.node(instance.ID).Ready }
 	if r.in.Kubernetes.Nodes.Err == nil && !slices.ContainsFunc(r.in.Plan.Change(group).Surplus(), isReady) {
 		return condition.Condition{}
@@ -130,22 +130,22 @@ func (r *Removals) RequestCapacity() condition.Condition {
 	return r.Halt()
 }
 
-// AwaitLastBatch returns the zero condition if the pods of all nodes that were drained so far run again.
-func (r *Removals) AwaitLastBatch() condition.Condition {
+// CheckLastBatch returns the zero condition if the pods of all nodes that were drained so far run again.
+func (r *Removals) CheckLastBatch() condition.Condition {
 	if wait := condition.First(r.unknown, r.Halt()); wait.IsSet() {
 		return wait
 	}
 
 	for _, id := range slices.Sorted(maps.Keys(r.record.Removal.Drains)) {
-		if wait := r.AwaitEvictedPods(id); wait.IsSet() {
+		if wait := r.CheckEvictedPods(id); wait.IsSet() {
 			return wait
 		}
 	}
 	return condition.Condition{}
 }
 
-// AwaitEvictedPods returns the zero condition if the pods of one drained node run again.
-func (r *Removals) AwaitEvictedPods(id string) condition.Condition {
+// CheckEvictedPods returns the zero condition if the pods of one drained node run again.
+func (r *Removals) CheckEvictedPods(id string) condition.Condition {
 	drain := r.record.Removal.Drains[id]
 	problem, stranded := r.stranded[id]
 

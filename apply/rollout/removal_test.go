@@ -15,7 +15,7 @@ func newScaleDown(t *testing.T) *rollout {
 	r := newRollout(t)
 	r.plan.groups = r.plan.groups[1:]
 	r.plan.groups[0].ReplacesInstances = false
-	clear(r.in.Fates)
+	clear(r.in.Dispositions)
 	r.setFate(groupstatus.Remove, "i-a1", "i-a2")
 	r.deploy("web-1", "i-a1", false)
 	r.reconcile(1)
@@ -56,7 +56,7 @@ func (r *rollout) haltRemoval() {
 	r.moveWeb("i-a1")
 }
 
-func TestAwaitLastBatch(t *testing.T) {
+func TestCheckLastBatch(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup func(*rollout)
 		want  condition.MessageID
@@ -113,8 +113,8 @@ func TestAwaitLastBatch(t *testing.T) {
 			r := newScaleDown(t)
 			c.setup(r)
 			r.reconcile(requiredSuccesses + 1)
-			if got := r.Removals.AwaitLastBatch(); got.MessageID != c.want {
-				t.Errorf("AwaitLastBatch() = %q (%s), want %q", got.MessageID, got, c.want)
+			if got := r.Removals.CheckLastBatch(); got.MessageID != c.want {
+				t.Errorf("CheckLastBatch() = %q (%s), want %q", got.MessageID, got, c.want)
 			}
 		})
 	}

@@ -53,7 +53,7 @@ func (r *Removals) adoptDrains() {
 	}
 
 	for id := range r.instances {
-		if r.in.Fates[id] == groupstatus.Remove && r.isDraining(id) && r.record.Removal.Drains[id] == nil {
+		if r.in.Dispositions[id] == groupstatus.Remove && r.isDraining(id) && r.record.Removal.Drains[id] == nil {
 			r.addDrain(id, before, r.groupOf(id).Limit)
 		}
 	}
@@ -114,7 +114,7 @@ func (r *Removals) explainStuckPod(pod kube.Pod, id string, drain *Drain) string
 	}
 
 	karpenterMayLaunch := slices.ContainsFunc(r.plan.groups, func(g trackedGroup) bool { return g.GrowsForPods })
-	getsNoNewNode := r.in.Fates[id] == groupstatus.Remove && !karpenterMayLaunch
+	getsNoNewNode := r.in.Dispositions[id] == groupstatus.Remove && !karpenterMayLaunch
 	if getsNoNewNode && !pod.Placement.FitsAny(r.remainingNodes()) {
 		return "evicted pod " + pod.Name + " fits on none of the remaining nodes"
 	}

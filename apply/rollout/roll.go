@@ -18,9 +18,9 @@ func rollControlPlane(in Input, change diff.Change, group topology.AutoScalingGr
 	}
 
 	return action.Do(action.AwaitVolumeGrowth{Change: change}, action.ReplaceControlPlaneNode{
-		Group:  group,
-		Update: prepareGroup(in, group),
-		Hold:   in.admit(next, change),
+		Group:   group,
+		Update:  prepareGroup(in, group),
+		Blocker: in.admit(next, change),
 	})
 }
 
@@ -28,22 +28,22 @@ func rollControlPlane(in Input, change diff.Change, group topology.AutoScalingGr
 // progress continue.
 func rollWorkers(in Input, state *State, change diff.Change, group topology.AutoScalingGroup) action.Decision {
 	next := in.ClassifyRoll(group, in.Live.Marks.RolledFrom)
-	if wait := condition.First(in.Current.AwaitReady(), in.admit(next, change)); wait.IsSet() {
+	if wait := condition.First(in.Current.CheckReady(), in.admit(next, change)); wait.IsSet() {
 		return action.Wait(wait)
 	}
 
-	hold := in.admit(admission.TakeOut, change)
-	roll := action.Do(removeOld(change, group, nil, hold))
-	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, state, change)); wait.IsSet() {
+	blocker := in.admit(admission.TakeOut, change)
+	roll := action.Do(removeOld(change, group, nil, blocker))
+	if wait := condition.First(in.PauseCheck, checkFirstReplacement(in, state, change)); wait.IsSet() {
 		return roll.ThenWait(wait)
 	}
 
 	// The nodes that the rollout has brought get a later commit's labels at once, because the evicted pods may need them.
-	isUnderWay := !change.ChangesTemplateVersion() && hasOutdated(change)
-	if change.ChangesNodeLabels() && isUnderWay && !in.admit(admission.Relabel, change).IsSet() {
+	isInProgress := !change.ChangesTemplateVersion() && hasOutdated(change)
+	if change.ChangesNodeLabels() && isInProgress && !in.admit(admission.Relabel, change).IsSet() {
 		roll = action.Do(relabelInstances(in, state, change).Actions...).Then(roll)
 	}
-	return prepareGroup(in, group).Then(roll).ThenWait(hold)
+	return prepareGroup(in, group).Then(roll).ThenWait(blocker)
 }
 
 // fixWorkers is like rollWorkers for the instances of [ScopeFix].
@@ -70,9 +70,9 @@ func switchTemplate(in Input, group topology.AutoScalingGroup) action.Decision {
 	decision := beginRoll(in, group)
 	hasMembers := group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, change.Ref)
 	if hasMembers || in.Plan.ReplacesMembersOf(change.Ref) {
-		return decision.Then(writeTemplate(in, group)).ThenWait(awaitReadBack(group.Ref()))
+		return decision.Then(writeTemplate(in, group)).ThenWait(describeReadBack(group.Ref()))
 	}
-	return decision.Then(updateGroup(in, group)).ThenWait(awaitReadBack(group.Ref()))
+	return decision.Then(updateGroup(in, group)).ThenWait(describeReadBack(group.Ref()))
 }
 
 // prepareGroup returns what must be done before a node of the group is replaced. It waits until a new launch template has read
@@ -81,20 +81,20 @@ func prepareGroup(in Input, group topology.AutoScalingGroup) action.Decision {
 	change := in.Plan.Change(group.Ref())
 	decision := beginRoll(in, group).Then(updateGroup(in, group))
 	from := in.Live.Marks.RolledFrom
-	awaitCheck := condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced")
+	checkPending := condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced")
 
 	switch {
 	case in.Plan.TemplateChange(change.Ref).Effect != diff.None:
-		return decision.ThenWait(awaitReadBack(group.Ref()))
+		return decision.ThenWait(describeReadBack(group.Ref()))
 	case change.ChangesTemplateVersion(), !hasOutdated(change):
 		return decision
 	case from.Held && !in.Rolling[change.Ref].Held:
 		// The last check may be weeks old.
 		from.Held = false
 		from.Accepted = ""
-		return decision.Then(writeWayBack(group, from)).ThenWait(awaitCheck)
+		return decision.Then(writeRollbackPoint(group, from)).ThenWait(checkPending)
 	case in.NeedsAcceptance(change.Ref, in.Live):
-		return decision.ThenWait(awaitCheck)
+		return decision.ThenWait(checkPending)
 	}
 	return decision
 }
@@ -103,9 +103,9 @@ func hasOutdated(change diff.Change) bool {
 	return slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool { return old.Outdated })
 }
 
-// awaitFirstReplacement returns a condition until at least one instance of the group may be replaced. The group keeps its old
+// checkFirstReplacement returns a condition until at least one instance of the group may be replaced. The group keeps its old
 // template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
-func awaitFirstReplacement(in Input, state *State, change diff.Change) condition.Condition {
+func checkFirstReplacement(in Input, state *State, change diff.Change) condition.Condition {
 	isNewTemplate := change.ChangesTemplateVersion() || hasOutdated(change)
 	if !isNewTemplate || in.MarksOf(change.Ref).RolledFrom.IsSet() || len(change.Surplus()) > 0 {
 		return condition.Condition{}

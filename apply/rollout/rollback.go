@@ -16,50 +16,52 @@ import (
 
 // rollBackControlPlane first gives a halted group the last launch template version that worked, and then terminates the failed
 // instance. An instance that became ready late is kept: it votes, and terminating it would gain nothing.
-func rollBackControlPlane(group input.ControlPlaneGroup) action.Advice {
+func rollBackControlPlane(group input.ControlPlaneGroup) action.Remediation {
 	where := nameControlPlane(group)
-	if advice := restoreTemplate(group.Group, where); !advice.IsEmpty() {
-		return advice
+	if remediation := restoreTemplate(group.Group, where); !remediation.IsEmpty() {
+		return remediation
 	}
 
 	good := group.Marks.Halt.LastGoodVersion
-	hasWayBack := good != ""
+	canRollBack := good != ""
 	instance := group.OnlyInstance()
 	runsFailedVersion := len(group.Instances) == 1 && instance.Version != good
 	failsChecks := len(group.Problems) > 0 && health.HasTwoFailedChecks(group.HealthChecks)
 	hasFailed := group.FailedValidation() || failsChecks
 
 	switch {
-	case hasWayBack && group.Limits.NoRollback.IsSet():
-		return action.Advice{Verb: action.VerbWait, Reason: group.Limits.NoRollback}
-	case hasWayBack && runsFailedVersion && hasFailed:
+	case canRollBack && group.Limits.NoRollback.IsSet():
+		return action.Remediation{Verb: action.VerbWait, Reason: group.Limits.NoRollback}
+	case canRollBack && runsFailedVersion && hasFailed:
 		reason := describeRollback(group.Group, where).Suffix(": instance " + instance.ID + " is terminated and replaced")
-		return action.Advice{Verb: action.VerbTerminate, Instance: instance.ID, Reason: reason}
+		return action.Remediation{Verb: action.VerbTerminate, Instance: instance.ID, Reason: reason}
 	case group.HasExternalFault():
-		return action.Advice{}
+		return action.Remediation{}
 	}
 	return reportHalt(group)
 }
 
 // reportHalt describes the state of a halted group for which there is no action to take now.
-func reportHalt(group input.ControlPlaneGroup) action.Advice {
+func reportHalt(group input.ControlPlaneGroup) action.Remediation {
 	instance := group.OnlyInstance()
 	good := group.Marks.Halt.LastGoodVersion
 	isHealthy := len(group.Problems) == 0
 	isStarting := instance.ID == "" || group.IsBooting()
-	wait := func(state string) action.Advice { return waitWhileHalted(group.Group, nameControlPlane(group), state) }
+	wait := func(state string) action.Remediation {
+		return reportWhileHalted(group.Group, nameControlPlane(group), state)
+	}
 
 	switch {
 	case good == "":
-		return wait(withOtherVersions(group, "it stays on that version, because "+explainNoWayBack(group.Marks.Halt)))
+		return wait(withOtherVersions(group, "it stays on that version, because "+explainNoRollback(group.Marks.Halt)))
 	case isHealthy && instance.Version == good:
 		return wait(withOtherVersions(group, "the group runs version "+good+" again"))
 	case isHealthy:
 		return wait(withOtherVersions(group, "it recovered later, and stays on that version"))
 	case isStarting:
-		advice := wait(fmt.Sprintf("it rolls back to version %s: %s", good, group.Problems[0]))
-		advice.Reason.Who = condition.AWS
-		return advice
+		remediation := wait(fmt.Sprintf("it rolls back to version %s: %s", good, group.Problems[0]))
+		remediation.Reason.Who = condition.AWS
+		return remediation
 	case instance.Version == good:
 		return wait(fmt.Sprintf("its node of version %s is not healthy either: %s", good, group.Problems[0]))
 	}
@@ -73,22 +75,22 @@ func withOtherVersions(group input.ControlPlaneGroup, state string) string {
 
 // rollBackWorkers rolls a group whose rollout has failed (halted) back to the last launch template version that worked: first the
 // group, then its instances. It stops replacing instances if those of the old version are unhealthy too.
-func rollBackWorkers(group input.WorkerGroup) action.Advice {
+func rollBackWorkers(group input.WorkerGroup) action.Remediation {
 	where := group.Ref.String()
 	good := group.Marks.Halt.LastGoodVersion
-	wait := func(state string) action.Advice { return waitWhileHalted(group.Group, where, state) }
+	wait := func(state string) action.Remediation { return reportWhileHalted(group.Group, where, state) }
 
 	if group.Marks.Halt.KeepsNodes {
 		return containWorkloadFailure(group.Group)
 	}
 	if good == "" {
-		return wait("some of its instances stay on that version, because " + explainNoWayBack(group.Marks.Halt))
+		return wait("some of its instances stay on that version, because " + explainNoRollback(group.Marks.Halt))
 	}
-	if advice := restoreTemplate(group.Group, where); !advice.IsEmpty() {
-		return advice
+	if remediation := restoreTemplate(group.Group, where); !remediation.IsEmpty() {
+		return remediation
 	}
 	if group.Limits.NoRollback.IsSet() {
-		return action.Advice{Verb: action.VerbWait, Reason: group.Limits.NoRollback}
+		return action.Remediation{Verb: action.VerbWait, Reason: group.Limits.NoRollback}
 	}
 
 	// A drain that has begun is finished in any case.
@@ -100,7 +102,7 @@ func rollBackWorkers(group input.WorkerGroup) action.Advice {
 	}
 
 	if len(toReplace) > 0 {
-		return action.Advice{Verb: action.VerbRollBackInstances, Workers: toReplace, Reason: describeRollback(group.Group, where)}
+		return action.Remediation{Verb: action.VerbRollBackInstances, Workers: toReplace, Reason: describeRollback(group.Group, where)}
 	}
 	return wait("the group runs version " + good + " again")
 }
@@ -110,26 +112,26 @@ func rollBackWorkers(group input.WorkerGroup) action.Advice {
 // Say 4 of 10 nodes are new when one Deployment turns out to crash on them. Replacing the 4 would evict all other pods on them a
 // second time, although those work. But if the group kept the new template, each node that an autoscaler adds would be another on
 // which it crashes.
-func containWorkloadFailure(group input.Group) action.Advice {
+func containWorkloadFailure(group input.Group) action.Remediation {
 	halt := group.Marks.Halt
 	if group.Health.HasRecovered {
 		why := group.Health.Workload + " no longer holds up the rollout of " + group.Ref.Name
-		return action.Advice{Verb: action.VerbResume, Reason: condition.Of(condition.LeftToNext, "why", why)}
+		return action.Remediation{Verb: action.VerbResume, Reason: condition.Of(condition.LeftToNext, "why", why)}
 	}
 
-	advice := restoreTemplate(group, group.Ref.String())
+	remediation := restoreTemplate(group, group.Ref.String())
 	state := group.Ref.Name + " launches version " + halt.LastGoodVersion + " again, and keeps its nodes"
 	switch {
 	case halt.LastGoodVersion == "":
-		state = group.Ref.Name + " stays on its new version, because " + explainNoWayBack(halt)
-	case advice.Verb != action.VerbRollBackGroup && !advice.IsEmpty():
-		return advice
+		state = group.Ref.Name + " stays on its new version, because " + explainNoRollback(halt)
+	case remediation.Verb != action.VerbRollBackGroup && !remediation.IsEmpty():
+		return remediation
 	}
 
 	const forgotten = "a workload has failed on the new nodes"
 	why := cmp.Or(group.Health.HaltCause, condition.Long{Whole: forgotten, Short: forgotten})
 	reason := condition.Of(condition.WorkloadHalted, "why", why, "state", condition.Long{Whole: "; " + state}, "confirm", group.RetryID)
-	return action.Advice{Verb: cmp.Or(advice.Verb, action.VerbWait), Reason: reason.WithSince(halt.At)}
+	return action.Remediation{Verb: cmp.Or(remediation.Verb, action.VerbWait), Reason: reason.WithSince(halt.At)}
 }
 
 // listWorkersToRollBack returns the IDs of the instances that the rollback has yet to remove.
@@ -148,32 +150,32 @@ func listWorkersToRollBack(group input.WorkerGroup) (ids []string) {
 	return ids
 }
 
-// restoreTemplate returns the advice for a halted group until it launches the content that it rolls back to.
-func restoreTemplate(group input.Group, where string) action.Advice {
+// restoreTemplate returns the remediation for a halted group until it launches the content that it rolls back to.
+func restoreTemplate(group input.Group, where string) action.Remediation {
 	good := group.Marks.Halt.LastGoodVersion
 
 	switch {
 	case good == "":
-		return action.Advice{}
+		return action.Remediation{}
 	case group.Version == good && group.Refusal != "":
 		reason := condition.Of(condition.TemplateRefused, "group", group.Ref, "version", good, "why", group.Refusal)
-		return action.Advice{Verb: action.VerbAbandonRollback, Reason: reason}
+		return action.Remediation{Verb: action.VerbAbandonRollback, Reason: reason}
 	case group.Version == good:
-		return action.Advice{}
+		return action.Remediation{}
 	case group.Version != group.Marks.Halt.Version:
 		// That may be an operator's fix, made with kops.
-		return waitWhileHalted(group, where, "it is not rolled back, because it has since been changed to version "+group.Version)
+		return reportWhileHalted(group, where, "it is not rolled back, because it has since been changed to version "+group.Version)
 	case group.Marks.Halt.Count >= maxRollbacks:
-		return waitWhileHalted(group, where, "it is not rolled back again, because the failed template keeps returning")
+		return reportWhileHalted(group, where, "it is not rolled back again, because the failed template keeps returning")
 	}
-	return action.Advice{Verb: action.VerbRollBackGroup, Reason: describeRollback(group, where)}
+	return action.Remediation{Verb: action.VerbRollBackGroup, Reason: describeRollback(group, where)}
 }
 
 // maxRollbacks limits the versions that one halt writes. Each kops update cluster writes the failed template again.
 const maxRollbacks = 3
 
-// explainNoWayBack says why a halted group does not roll back.
-func explainNoWayBack(halt groupstatus.Halt) string {
+// explainNoRollback says why a halted group does not roll back.
+func explainNoRollback(halt groupstatus.Halt) string {
 	if halt.Refused == "" || halt.Refused == halt.Version {
 		return "there is none to roll back to"
 	}
@@ -195,14 +197,14 @@ func describeRollback(group input.Group, where string) condition.Condition {
 	).WithSince(halt.At)
 }
 
-// waitWhileHalted returns a wait for a halted rollout, which only an author can resume.
-func waitWhileHalted(group input.Group, where, state string) action.Advice {
+// reportWhileHalted returns a wait for a halted rollout, which only an author can resume.
+func reportWhileHalted(group input.Group, where, state string) action.Remediation {
 	details := condition.Long{Whole: "; " + state + "; no other instance is replaced"}
 	reason := condition.Of(condition.RollHalted, "story", describeHalt(group, where), "state", details, "confirm", group.RetryID)
 	if group.Marks.Halt.Irreversible {
 		reason = reason.WithoutRevert().Prefix("no rollback, fix forward: ") // first, because a commit status is truncated
 	}
-	return action.Advice{Verb: action.VerbWait, Reason: reason.WithSince(group.Marks.Halt.At)}
+	return action.Remediation{Verb: action.VerbWait, Reason: reason.WithSince(group.Marks.Halt.At)}
 }
 
 // describeHalt says why the rollout halted. If the cause is an unhealthy node, pod or check in Kubernetes, the short form has only

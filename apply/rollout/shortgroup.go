@@ -16,7 +16,7 @@ import (
 func (r *Removals) findShortGroup() condition.Condition {
 	ready := map[topology.Ref]int{}
 	for id, instance := range r.instances {
-		if r.node(id).Ready && r.record.IsValidated(id) && r.in.Fates[id] != groupstatus.Remove {
+		if r.node(id).Ready && r.record.IsValidated(id) && r.in.Dispositions[id] != groupstatus.Remove {
 			ready[instance.Owner()]++
 		}
 	}
@@ -44,7 +44,7 @@ func (r *Removals) mustTakeOver(ref topology.Ref) bool {
 	})
 
 	for id, instance := range r.instances {
-		if r.in.Fates[id] != groupstatus.Remove {
+		if r.in.Dispositions[id] != groupstatus.Remove {
 			continue
 		}
 

@@ -51,7 +51,7 @@ func TestARemovalWaitsOnlyForTheShortGroupsThatItNeeds(t *testing.T) {
 			r.reconcile(1)
 
 			if wait := r.Removals.RequestCapacity(); (wait.Is(condition.WorkersStayFirst)) != c.want {
-				t.Errorf("AwaitCapacity() = %q, want a wait: %t", wait, c.want)
+				t.Errorf("RequestCapacityForDeletion() = %q, want a wait: %t", wait, c.want)
 			}
 		})
 	}

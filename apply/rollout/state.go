@@ -21,8 +21,8 @@ type State struct {
 
 	seen *assessment
 	// warnings describes the failures that are in the baseline, and unrelatedFailures the failing pods that no drain answers for.
-	warnings, strays []string
-	validations      map[topology.Ref]input.Validation
+	warnings, unrelatedFailures []string
+	validations                 map[topology.Ref]input.Validation
 }
 
 // Advance compares the observed nodes, pods and checks with the record of the latest rollout. It returns the input with its validation of
@@ -44,7 +44,7 @@ func advance(v *view, record *Record) (input.Cluster, *State) {
 	if v.unknown.IsSet() {
 		// No worker can join now, so the time does not count. A control-plane node may be the cause, unless that is a full database.
 		record.restartTimers(v.in.At, func(id string) bool { return v.isReadOnly() || v.instances[id].Role != topology.ControlPlane })
-		s.seen.subjects = judgeSubjects(v, record, nil)
+		s.seen.subjects = assessSubjects(v, record, nil)
 	} else {
 		s.recordObservation()
 	}
@@ -95,21 +95,21 @@ func (s *State) recordObservation() {
 
 	found := compareWithBaseline(seen.view, record, seen.ledger)
 	s.warnings = found.warnings
-	s.strays = seen.ledger.ListStrays()
+	s.unrelatedFailures = seen.ledger.ListUnrelatedFailures()
 
 	if record.Active {
 		record.updateWatches(seen.view, found.problems)
 		record.advanceLedger(seen.view, seen.ledger)
 	}
-	seen.subjects = judgeSubjects(seen.view, record, found.problems)
+	seen.subjects = assessSubjects(seen.view, record, found.problems)
 
 	if record.Active {
 		s.Removals.advance()
 		record.updateCanaries(seen)
 		record.updateCauses(seen)
 	}
-	seen.ledger.Settle(s.Evictions.describeWait)
-	record.updateFirstDrains(seen)
+	seen.ledger.CloseRecovered(s.Evictions.describeWait)
+	record.updateDrainCanaries(seen)
 }
 
 // RecordDrain records the workloads on an instance that is about to be drained and replaced. The first instance of a role to be
@@ -138,7 +138,7 @@ func (s *State) RecordDrain(id string) {
 	if record.Canaries[group.Role] == nil && group.ReplacesInstances {
 		record.Canaries[group.Role] = &Canary{Group: group.Ref, Instance: id}
 	}
-	if record.FirstDrains[group.Ref] == nil && group.Role == topology.Worker && seen.node(id).Ready {
-		record.FirstDrains[group.Ref] = &FirstDrain{Instance: id}
+	if record.DrainCanaries[group.Ref] == nil && group.Role == topology.Worker && seen.node(id).Ready {
+		record.DrainCanaries[group.Ref] = &DrainCanary{Instance: id}
 	}
 }

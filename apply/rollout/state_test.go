@@ -35,7 +35,7 @@ func newRollout(t *testing.T) *rollout {
 	r.in.Mode = input.ModeApply
 	r.in.Kubernetes.Nodes.HasAccess = true
 	r.in.Kubernetes.Nodes.ByInstance = map[string]kube.Node{}
-	r.in.Fates = map[string]groupstatus.Fate{}
+	r.in.Dispositions = map[string]groupstatus.Disposition{}
 	r.plan = planSummary{digest: "first", hasChanges: true}
 	for _, ref := range []topology.Ref{groupA, groupB} {
 		r.plan.groups = append(r.plan.groups, trackedGroup{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, ReplacesInstances: true})
@@ -47,9 +47,9 @@ func newRollout(t *testing.T) *rollout {
 	return r
 }
 
-func (r *rollout) setFate(fate groupstatus.Fate, ids ...string) {
+func (r *rollout) setFate(fate groupstatus.Disposition, ids ...string) {
 	for _, id := range ids {
-		r.in.Fates[id] = fate
+		r.in.Dispositions[id] = fate
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 // isInstance reports whether a subject is an instance ID. All other subjects contain a slash.
 func isInstance(id string) bool { return !strings.Contains(id, "/") }
 
-// A subject is an instance, a workload, an addon or a check, as the rollout judges it. The zero value is healthy.
+// A subject is an instance, a workload, an addon or a check, as the rollout assesses it. The zero value is healthy.
 type subject struct {
 	id string
 	// Problem is set if isFailing is. A subject whose state is unknown is failing, but never overdue.
@@ -35,7 +35,7 @@ type subject struct {
 	watch        *Watch
 	since, until time.Time
 
-	// The other fields are for instances. isUnvalidated is [Record.awaitsValidation].
+	// The other fields are for instances. isUnvalidated is [Record.needsValidation].
 	group         topology.Ref
 	role          topology.Role
 	isUnvalidated bool
@@ -46,8 +46,8 @@ type subject struct {
 	isFromEarlierCommit bool
 }
 
-// judgeSubject is the only function that says whether a subject of a rollout has failed.
-func judgeSubject(v *view, record *Record, problems map[string]Problem, id string) subject {
+// assessSubject is the only function that says whether a subject of a rollout has failed.
+func assessSubject(v *view, record *Record, problems map[string]Problem, id string) subject {
 	instance := v.instances[id]
 	group := v.groupOf(id)
 	s := subject{
@@ -55,13 +55,13 @@ func judgeSubject(v *view, record *Record, problems map[string]Problem, id strin
 		watch:         record.Watches[id],
 		group:         instance.Owner(),
 		role:          instance.Role,
-		isUnvalidated: record.awaitsValidation(v, id),
+		isUnvalidated: record.needsValidation(v, id),
 	}
 	s.Problem, s.isFailing = problems[id]
 
-	if v.in.Fates[id].IsOld() && record.Baseline.Instances[id] {
+	if v.in.Dispositions[id].IsOld() && record.Baseline.Instances[id] {
 		s.isUnchanged = instance.Role == topology.Worker && len(record.Addons) == 0
-	} else if v.in.Fates[id].IsOld() {
+	} else if v.in.Dispositions[id].IsOld() {
 		s.isFromEarlierCommit = !record.Baseline.Templates[instance.Template] || s.isFailing
 	}
 
@@ -71,8 +71,8 @@ func judgeSubject(v *view, record *Record, problems map[string]Problem, id strin
 	}
 
 	// The template's time limit is for joining. It never shortens the time of the pods on a node that has joined.
-	isOnTrial := s.isUnvalidated && instance.Template == group.Template
-	if start := group.Trial.ReadySince(s.since); isOnTrial && (start.After(s.since) || s.Node) {
+	isCanary := s.isUnvalidated && instance.Template == group.Template
+	if start := group.BootCanary.ReadySince(s.since); isCanary && (start.After(s.since) || s.Node) {
 		s.since = start
 	}
 
@@ -124,8 +124,8 @@ func (s subject) name() string {
 	return strings.TrimPrefix(s.id, evictedPrefix)
 }
 
-// wait returns the state of a subject that is failing or watched.
-func (s subject) wait() condition.Condition {
+// describe returns the state of a subject that is failing or watched.
+func (s subject) describe() condition.Condition {
 	switch {
 	case !s.isFailing:
 		return condition.Of(condition.Validating,
@@ -144,11 +144,11 @@ func (s subject) wait() condition.Condition {
 // subjects has every member instance, and whatever else is failing or watched, by ID.
 type subjects map[string]subject
 
-func judgeSubjects(v *view, record *Record, problems map[string]Problem) subjects {
+func assessSubjects(v *view, record *Record, problems map[string]Problem) subjects {
 	all := subjects{}
 	for _, ids := range []iter.Seq[string]{maps.Keys(v.instances), maps.Keys(problems), maps.Keys(record.Watches)} {
 		for id := range ids {
-			all[id] = judgeSubject(v, record, problems, id)
+			all[id] = assessSubject(v, record, problems, id)
 		}
 	}
 	return all
@@ -170,7 +170,7 @@ func (all subjects) has(matches func(subject) bool) bool { return len(all.list(m
 // listWaits returns a condition for each watched subject that matches, most urgent first.
 func (all subjects) listWaits(matches func(subject) bool) (waits []condition.Condition) {
 	for _, s := range all.list(func(s subject) bool { return s.watch != nil && matches(s) }) {
-		waits = append(waits, s.wait())
+		waits = append(waits, s.describe())
 	}
 	return sortByUrgency(waits)
 }

@@ -70,10 +70,10 @@ func TestWhatHoldsUpTheNextDrain(t *testing.T) {
 		"the successor is starting": {
 			happens: func(r *rollout) { r.setStarting("web-2") },
 		},
-		"it is starting, and this is the group's first drain": {
+		"it is starting, and this is the group's drain canary": {
 			happens: func(r *rollout) {
 				r.setStarting("web-2")
-				r.Record.FirstDrains[groupA] = &FirstDrain{Instance: "i-a2"}
+				r.Record.DrainCanaries[groupA] = &DrainCanary{Instance: "i-a2"}
 				r.save()
 			},
 			want: condition.HealthPending,
@@ -153,8 +153,8 @@ func TestAPodThatWasNeverEvictedIsReported(t *testing.T) {
 	r.reconcile(1)
 
 	const want = "failing, but not because of a drain: web-6: CrashLoopBackOff on i-a6"
-	if got := r.Summarize().Strays; got != want {
-		t.Errorf("Strays = %q, want %q", got, want)
+	if got := r.Summarize().UnrelatedFailures; got != want {
+		t.Errorf("UnrelatedFailures = %q, want %q", got, want)
 	}
 }
 
@@ -231,8 +231,8 @@ func TestAllPodsAreReadUnlessWorkersOnlyBoot(t *testing.T) {
 
 			c.happens(r)
 
-			if got := r.Record.onlyAwaitsBoot(r.in, r.plan); got != c.want {
-				t.Errorf("onlyAwaitsBoot() = %t, want %t", got, c.want)
+			if got := r.Record.isOnlyBooting(r.in, r.plan); got != c.want {
+				t.Errorf("isOnlyBooting() = %t, want %t", got, c.want)
 			}
 		})
 	}

@@ -26,8 +26,8 @@ type Summary struct {
 	RolloutActive bool
 	// Warnings name what was failing before the rollout, and still is.
 	Warnings []string
-	// Strays is a phrase that names the pods which have failed during the rollout for other reasons, or "".
-	Strays string
+	// UnrelatedFailures is a phrase that names the pods which have failed during the rollout for other reasons, or "".
+	UnrelatedFailures string
 	// Rest is the shortest time until the next observation; see [RestAfter].
 	Rest time.Duration
 }
@@ -48,8 +48,8 @@ func (s *State) Summarize() Summary {
 		RolloutActive: s.Record.Active,
 		Rest:          RestAfter(len(seen.in.Kubernetes.Pods)),
 	}
-	if len(s.strays) > 0 {
-		summary.Strays = "failing, but not because of a drain: " + printable.JoinFirst(s.strays, 1, ", ")
+	if len(s.unrelatedFailures) > 0 {
+		summary.UnrelatedFailures = "failing, but not because of a drain: " + printable.JoinFirst(s.unrelatedFailures, 1, ", ")
 	}
 
 	for _, failing := range seen.subjects.list(func(each subject) bool { return each.isFailing }) {
@@ -82,7 +82,7 @@ func (s *State) explainWait(group topology.Ref, wait condition.Condition) condit
 	failsAfterJoining := func(each subject) bool {
 		return each.group == group && each.isUnvalidated && each.isFailing && !each.Node
 	}
-	why := s.seen.awaitNewInstances(group)
+	why := s.seen.checkNewInstances(group)
 	switch {
 	case why.Who.IsPerson(), s.seen.subjects.has(failsAfterJoining): // returned alone: a commit status would truncate a suffix
 		return why
@@ -103,10 +103,10 @@ func (s *State) WaitReasons() []condition.Condition {
 
 	waits := s.seen.subjects.listWaits(func(each subject) bool { return !each.isBootingWorker() })
 	for _, group := range s.seen.plan.groups {
-		waits = append(waits, s.seen.awaitGroupSize(group, group.Min))
+		waits = append(waits, s.seen.checkGroupSize(group, group.Min))
 	}
 	for _, role := range slices.Sorted(maps.Keys(s.Record.Canaries)) {
-		waits = append(waits, s.Record.awaitBake(s.Record.Canaries[role]))
+		waits = append(waits, s.Record.checkBake(s.Record.Canaries[role]))
 	}
 	return slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.IsSet() })
 }

@@ -24,9 +24,9 @@ func Protect(in input.Cluster, group topology.Ref) action.Decision {
 	return action.Do(action.Protect{Group: group.Name, Instances: ids})
 }
 
-// SettleSurge restores a group's sizes, and removes Quorate's scale-in protection, once they are no longer needed.
+// ReleaseSurge restores a group's sizes, and removes Quorate's scale-in protection, once they are no longer needed.
 // It goes only by the observation, so it also finishes what a killed process has left.
-func SettleSurge(in input.Cluster, group topology.AutoScalingGroup) (decision action.Decision) {
+func ReleaseSurge(in input.Cluster, group topology.AutoScalingGroup) (decision action.Decision) {
 	ref := group.Ref()
 	members := topology.ActiveInstances(ref, in.Instances)
 

@@ -14,7 +14,7 @@ import (
 )
 
 // The group has a size of two.
-func TestSettleSurgeGivesBackWhatIsNoLongerNeeded(t *testing.T) {
+func TestReleaseSurgeGivesBackWhatIsNoLongerNeeded(t *testing.T) {
 	template := topology.LaunchTemplate{Name: "nodes"}
 	group := topology.AutoScalingGroup{Name: "nodes", Min: 2, Max: 2, LaunchTemplate: template.Ref(), Template: "good", Follows: "3"}
 	group.Zones = []string{"a", "b"}
@@ -37,7 +37,7 @@ func TestSettleSurgeGivesBackWhatIsNoLongerNeeded(t *testing.T) {
 	surge := groupstatus.Marks{Surge: groupstatus.Surge{Size: 2, Count: 1, Max: 2}}
 	halted := surge.WithHalt(groupstatus.Halt{At: time.Unix(1, 0)})
 	rolledBack := halted
-	rolledBack.RolledFrom = groupstatus.WayBack{At: time.Unix(1, 0), Version: "1", Copy: "3"}
+	rolledBack.RolledFrom = groupstatus.RollbackPoint{At: time.Unix(1, 0), Version: "1", Copy: "3"}
 
 	protect := func(ids ...string) action.Action { return action.Protect{Group: group.Name, Instances: ids} }
 	unprotect := func(ids ...string) action.Action { return action.Unprotect{Group: group.Name, Instances: ids} }
@@ -165,7 +165,7 @@ func TestSettleSurgeGivesBackWhatIsNoLongerNeeded(t *testing.T) {
 			in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{template.Ref(): {"1": {Digest: "good"}}}
 			in.Proposed.Plan.Changes = []diff.Change{{Ref: ref, Old: tc.old}}
 
-			if d := cmp.Diff(tc.want, SettleSurge(in, group).Actions); d != "" {
+			if d := cmp.Diff(tc.want, ReleaseSurge(in, group).Actions); d != "" {
 				t.Errorf("actions (-want +got):\n%s", d)
 			}
 		})

@@ -47,7 +47,7 @@ func (c *comparison) mustBeHealthyTarget(instance topology.Instance) bool {
 	if c.in.StrandsWorkloads && c.in.Plan.Change(instance.Group).ChangesNodeLabels() {
 		return false
 	}
-	return c.record.awaitsValidation(c.view, id) || (instance.Relabel.IsPending() && !c.in.Fates[id].IsOld())
+	return c.record.needsValidation(c.view, id) || (instance.Relabel.IsPending() && !c.in.Dispositions[id].IsOld())
 }
 
 // hasBalancers reports whether a load balancer depends on the nodes of a group.

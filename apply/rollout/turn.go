@@ -48,17 +48,17 @@ type Turn struct {
 func DecideTurn(in input.Cluster, state *State, step order.Step) Turn {
 	change := step.Change
 	if len(step.Prerequisites) > 0 {
-		return waitBehind(step.Prerequisites[0])
+		return turnBehind(step.Prerequisites[0])
 	}
 
-	turn := takeTurnInOrder(in, step)
-	if step.MayGoAhead && in.Mode.AppliesPlan() {
-		turn = goAheadIfRemedy(in, state, step, turn)
+	turn := decideInOrder(in, step)
+	if step.MayRunEarly && in.Mode.AppliesPlan() {
+		turn = decideOutOfOrder(in, state, step, turn)
 	}
 
 	// A halted step gets its turn all the same, to give its node back. [Next] then applies the halts, with those of this reconcile.
-	obstacles := in.ObstaclesTo(change).WithoutHalts()
-	wait := condition.First(obstacles.Admit(classifyStep(in, change, turn.Scope)), awaitEarlierWrites(in, change))
+	blockers := in.ListBlockers(change).WithoutHalts()
+	wait := condition.First(blockers.Admit(classifyStep(in, change, turn.Scope)), checkEarlierWrites(in, change))
 	isFailing := classifyGroup(in, change) == input.Failing
 	upgradesControlPlane := diff.HostsEtcdMember(change.Want) && disruption.IsIrreversible(change)
 	awaitsRestore := wait.Is(condition.BehindStep)
@@ -67,11 +67,11 @@ func DecideTurn(in input.Cluster, state *State, step order.Step) Turn {
 	case awaitsRestore && isFailing && upgradesControlPlane:
 		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.UpgradeAwaitsQuorum, "outage", "etcd is being restored")}
 	case awaitsRestore:
-		return waitBehind(in.RestoreStep)
+		return turnBehind(in.RestoreStep)
 	case !wait.IsSet(), turn.Scope == ScopeNone:
 		return turn
 	case len(step.After) > 0 && turn.Scope != ScopeFix && !isFailing:
-		return waitBehind(step.After[0]) // it went ahead of its turn, and is not urgent enough to report why it must wait after all
+		return turnBehind(step.After[0]) // it went ahead of its turn, and is not urgent enough to report why it must wait after all
 	}
 	return Turn{Scope: ScopeNone, Wait: wait}
 }
@@ -89,14 +89,14 @@ func classifyStep(in input.Cluster, change diff.Change, scope Scope) admission.A
 	return admission.Update
 }
 
-func waitBehind(step topology.Ref) Turn {
+func turnBehind(step topology.Ref) Turn {
 	return Turn{Scope: ScopeNone, Wait: condition.Of(condition.BehindStep, "step", step), Behind: step}
 }
 
-// takeTurnInOrder returns the turn that the order of the plan gives a step.
-func takeTurnInOrder(in input.Cluster, step order.Step) Turn {
+// decideInOrder returns the turn that the order of the plan gives a step.
+func decideInOrder(in input.Cluster, step order.Step) Turn {
 	if len(step.After) > 0 {
-		return waitBehind(step.After[0])
+		return turnBehind(step.After[0])
 	}
 
 	// A step that replaces nodes yields to the fixes of other groups. A control-plane node that is already out of service does not:
@@ -109,19 +109,19 @@ func takeTurnInOrder(in input.Cluster, step order.Step) Turn {
 
 	for _, other := range in.Steps {
 		if other.Change.Ref != change.Ref && isBeingFixed(in, other) {
-			return waitBehind(other.Change.Ref)
+			return turnBehind(other.Change.Ref)
 		}
 	}
 	return Turn{Scope: ScopeAll}
 }
 
-// goAheadIfRemedy returns the turn of a step that may run ahead of the plan's order, because it adds workers, may fix a failure, or
+// decideOutOfOrder returns the turn of a step that may run ahead of the plan's order, because it adds workers, may fix a failure, or
 // disrupts nothing. For any other step it returns inOrder.
 //
 // Say commit 1 gives the workers an image on which evicted pods crash, and commit 2 reverts that and also resizes the control plane.
 // In the plan's order the control plane goes first, but it waits for those pods to recover. They recover only when the workers are
 // replaced, which would wait for the control plane.
-func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Turn) Turn {
+func decideOutOfOrder(in input.Cluster, state *State, step order.Step, inOrder Turn) Turn {
 	change := step.Change
 	group, _ := change.Have.(topology.AutoScalingGroup)
 
@@ -138,11 +138,11 @@ func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Tu
 		return inOrder
 	}
 
-	if dead, found := FindDeadNode(in, change.Ref); found && !dead.Wait().IsSet() {
+	if dead, found := FindDeadNode(in, change.Ref); found && !dead.CheckConfirmed().IsSet() {
 		return Turn{Scope: ScopeDeadNode}
 	}
-	if damaged := in.Validations[change.Ref].Damaged; len(damaged) > 0 {
-		return Turn{Scope: ScopeFix, Instances: damaged}
+	if superseded := in.Validations[change.Ref].Superseded; len(superseded) > 0 {
+		return Turn{Scope: ScopeFix, Instances: superseded}
 	}
 
 	// The settings of a group without instances can disrupt nothing.
@@ -164,13 +164,13 @@ func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Tu
 	return inOrder
 }
 
-// isBeingFixed reports whether a group's step replaces damaged workers now. A fix that cannot run keeps no other step waiting.
+// isBeingFixed reports whether a group's step replaces superseded workers now. A fix that cannot run keeps no other step waiting.
 func isBeingFixed(in input.Cluster, step order.Step) bool {
-	canRun := step.MayGoAhead && !step.SetAside && len(step.Prerequisites) == 0
+	canRun := step.MayRunEarly && !step.Skipped && len(step.Prerequisites) == 0
 	if !canRun || !in.Mode.AppliesPlan() {
 		return false
 	}
-	return len(in.Validations[step.Change.Ref].Damaged) > 0 && !in.Admit(admission.Fix, step.Change.Ref).IsSet()
+	return len(in.Validations[step.Change.Ref].Superseded) > 0 && !in.Admit(admission.Fix, step.Change.Ref).IsSet()
 }
 
 // isFirstFailedControlPlaneNode reports whether the change replaces a node with a fault, and no other zone comes before it.
@@ -182,9 +182,9 @@ func isFirstFailedControlPlaneNode(in input.Cluster, change diff.Change) bool {
 	return len(change.Old) > 0 && order.StatusOf(*in.Health)[change.Ref].Unhealthy != ""
 }
 
-// awaitEarlierWrites returns a wait for a step that relies on a write which AWS has not shown yet. A plan that lacks a new resource may
+// checkEarlierWrites returns a wait for a step that relies on a write which AWS has not shown yet. A plan that lacks a new resource may
 // only create and update. A template has read back as written once the plan no longer changes it.
-func awaitEarlierWrites(in input.Cluster, change diff.Change) condition.Condition {
+func checkEarlierWrites(in input.Cluster, change diff.Change) condition.Condition {
 	onlyAdds := change.Effect == diff.Create || change.Effect == diff.InPlace
 	if stale := in.StaleRead(in.Created); stale.IsSet() && !onlyAdds {
 		return stale
@@ -199,11 +199,11 @@ func awaitEarlierWrites(in input.Cluster, change diff.Change) condition.Conditio
 	// TemplateChange has only the change that the group's own step writes.
 	isWrittenEarlier := in.Plan.Change(group.LaunchTemplate).Effect != in.Plan.TemplateChange(group.Ref()).Effect
 	if takesNodeOut && isWrittenEarlier {
-		return awaitReadBack(group.Ref())
+		return describeReadBack(group.Ref())
 	}
 	return condition.Condition{}
 }
 
-func awaitReadBack(group topology.Ref) condition.Condition {
+func describeReadBack(group topology.Ref) condition.Condition {
 	return condition.Of(condition.LeftToNext, "why", group.String()+" has been given its new launch template")
 }

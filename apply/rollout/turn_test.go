@@ -330,7 +330,7 @@ func TestAddCapacity(t *testing.T) {
 	}
 }
 
-func TestTheWayBackIsTheLastTemplateWithAValidatedNode(t *testing.T) {
+func TestTheRollbackPointIsTheLastTemplateWithAValidatedNode(t *testing.T) {
 	for name, c := range map[string]struct {
 		edits  edits
 		latest string
@@ -354,7 +354,7 @@ func TestTheWayBackIsTheLastTemplateWithAValidatedNode(t *testing.T) {
 		got := cluster.MarksOf(web).RolledFrom.Version
 		for _, a := range rollout.Next(in, state, cluster.StepOf(web)).Actions {
 			if mark, isMark := a.(action.Mark); isMark {
-				got = mark.Value.(groupstatus.WayBack).Version
+				got = mark.Value.(groupstatus.RollbackPoint).Version
 			}
 		}
 

@@ -33,9 +33,9 @@ func changesEtcdVersion(plan diff.Plan) bool {
 // BeforeEtcdChange returns what must happen once before the state store and the etcd volumes are written, after which the commit
 // may be impossible to revert. existing is the control plane without its new members, and is needed if [ChangesEtcd] says so.
 func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Decision {
-	decision := action.Wait(AwaitEmptyGroups(in))
+	decision := action.Wait(CheckEmptyGroups(in))
 	if addsEtcdMembers(in.Plan) {
-		decision = decision.ThenWait(awaitGrowth(existing)).Then(action.Do(action.CheckPause{}))
+		decision = decision.ThenWait(checkEtcdGrowth(existing)).Then(action.Do(action.CheckPause{}))
 	}
 
 	upgradesGroup := func(change diff.Change) bool {
@@ -59,9 +59,9 @@ func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Dec
 	return decision.Then(recordSharedBootFiles(in))
 }
 
-// awaitGrowth returns a condition unless all existing nodes are healthy. A new member raises the majority before it can vote, so
+// checkEtcdGrowth returns a condition unless all existing nodes are healthy. A new member raises the majority before it can vote, so
 // adding one to a degraded cluster can cost its quorum.
-func awaitGrowth(existing health.ControlPlane) condition.Condition {
+func checkEtcdGrowth(existing health.ControlPlane) condition.Condition {
 	var problems []string
 	for _, node := range existing.Nodes {
 		if len(node.Problems) > 0 {
@@ -75,9 +75,9 @@ func awaitGrowth(existing health.ControlPlane) condition.Condition {
 	return condition.Of(condition.EtcdGrowthGated, "why", strings.Join(problems, "; "))
 }
 
-// AwaitEmptyGroups returns a condition if the plan upgrades a control plane that has several empty groups. The
+// CheckEmptyGroups returns a condition if the plan upgrades a control plane that has several empty groups. The
 // quorum check would block the upgrade of each of them until the others have an instance.
-func AwaitEmptyGroups(in input.Cluster) condition.Condition {
+func CheckEmptyGroups(in input.Cluster) condition.Condition {
 	var empty []string
 	upgrades := changesEtcdVersion(in.Plan)
 	for _, group := range topology.ControlPlaneGroups(in.Have()) {

@@ -54,7 +54,7 @@ func (a *assessment) validateGroup(group trackedGroup) input.Validation {
 	}
 
 	if group.Role == topology.Worker && !group.Halted && !a.unknown.IsSet() {
-		validation.Damaged = a.listDamagedWorkers(group)
+		validation.Superseded = a.listSupersededWorkers(group)
 		validation.Failed, validation.HasFailingTemplate = a.listFailedWorkers(group)
 	}
 	return validation
@@ -66,12 +66,12 @@ func (a *assessment) isGroupValidated(group trackedGroup) bool {
 	if canary := a.record.Canaries[group.Role]; canary != nil && canary.Group == group.Ref && !canary.Passed {
 		return false
 	}
-	return !a.unknown.IsSet() && !a.isAnyReplacementBlocked() && !a.awaitGroupSize(group, 0).IsSet()
+	return !a.unknown.IsSet() && !a.isAnyReplacementBlocked() && !a.checkGroupSize(group, 0).IsSet()
 }
 
-// awaitGroupSize returns a wait until the group has at least minimum validated instances. A group that was rolled also needs
+// checkGroupSize returns a wait until the group has at least minimum validated instances. A group that was rolled also needs
 // as many as it had before the rollout, or its desired capacity if an autoscaler has lowered that since.
-func (a *assessment) awaitGroupSize(group trackedGroup, minimum int) condition.Condition {
+func (a *assessment) checkGroupSize(group trackedGroup, minimum int) condition.Condition {
 	members := topology.ActiveInstances(group.Ref, a.in.Instances)
 	validated := slices.DeleteFunc(members, func(instance topology.Instance) bool { return a.subjects[instance.ID].isUnvalidated })
 
@@ -81,14 +81,14 @@ func (a *assessment) awaitGroupSize(group trackedGroup, minimum int) condition.C
 		return condition.Condition{}
 	}
 
-	if wait := a.awaitNewInstances(group.Ref); wait.IsSet() {
+	if wait := a.checkNewInstances(group.Ref); wait.IsSet() {
 		return wait
 	}
 	return condition.Of(condition.GroupShort, "group", group.Ref, "count", have, "least", needed).WithSubject(group.Ref)
 }
 
-// awaitNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.
-func (a *assessment) awaitNewInstances(group topology.Ref) condition.Condition {
+// checkNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.
+func (a *assessment) checkNewInstances(group topology.Ref) condition.Condition {
 	waits := a.subjects.listWaits(func(s subject) bool { return s.isUnvalidated && s.group == group })
 	if a.unknown.IsSet() || len(waits) == 0 {
 		return a.unknown

@@ -21,7 +21,7 @@ type view struct {
 	instances map[string]topology.Instance
 	// workers is the observation as the worker gate sees it.
 	workers availability.Observation
-	// unknown is why the health of the nodes and pods cannot be judged, or zero.
+	// unknown is why the health of the nodes and pods cannot be assessed, or zero.
 	unknown condition.Condition
 }
 
@@ -45,8 +45,8 @@ func newView(in input.Cluster, plan planSummary, checks Checks) *view {
 // isReadOnly reports whether etcd rejects writes. The API then answers, but its data is stale and no node can register.
 func (v *view) isReadOnly() bool { return v.in.Health != nil && v.in.Health.ReadOnly() }
 
-// AwaitEvidence returns a wait while the pods or the record are unknown. Any pod might then be a last replica.
-func (v *view) AwaitEvidence() condition.Condition {
+// CheckPodsKnown returns a wait while the pods or the record are unknown. Any pod might then be a last replica.
+func (v *view) CheckPodsKnown() condition.Condition {
 	if !v.unknown.IsSet() && v.in.Kubernetes.OnlySystemPods {
 		return condition.Of(condition.LeftToNext, "why", "no node is drained until the instances that are booting have joined")
 	}

@@ -30,7 +30,7 @@ func beginRoll(in Input, group topology.AutoScalingGroup) action.Decision {
 	case keepsTemplate && marks.RolledFrom.IsSet():
 		from := marks.RolledFrom
 		from.Manifests = hashAttemptedManifests(in.Cluster, change.Ref, from)
-		return saveWayBack(change, marks.RolledFrom, from)
+		return saveRollbackPoint(change, marks.RolledFrom, from)
 	}
 
 	// Once another zone has the upgrade, no commit can undo it. A failed node then does not wait for Git.
@@ -44,16 +44,16 @@ func beginRoll(in Input, group topology.AutoScalingGroup) action.Decision {
 
 	// The boot files are archived only when the version to roll back to changes. Archiving them again after a stale read could store
 	// the new etcd manifests under the old version.
-	from := markWayBack(in, group, marks.RolledFrom)
+	from := nextRollbackPoint(in, group, marks.RolledFrom)
 	if from.Version != marks.RolledFrom.Version {
 		archive := action.ArchiveBootFiles{Group: change.Have, Version: in.LaunchedVersion(change.Ref, in.Live)}
 		decision = decision.Then(action.Do(archive))
 	}
-	return decision.Then(saveWayBack(change, marks.RolledFrom, from))
+	return decision.Then(saveRollbackPoint(change, marks.RolledFrom, from))
 }
 
-// saveWayBack adds the launch settings that a change overwrites to the mark from, and writes that unless the group has it already.
-func saveWayBack(change diff.Change, existing, from groupstatus.WayBack) action.Decision {
+// saveRollbackPoint adds the launch settings that a change overwrites to the mark from, and writes that unless the group has it already.
+func saveRollbackPoint(change diff.Change, existing, from groupstatus.RollbackPoint) action.Decision {
 	have, _ := change.Have.(topology.AutoScalingGroup)
 
 	fields := slices.Concat(from.RestoredFields(), listRestorableFields(change))
@@ -68,7 +68,7 @@ func saveWayBack(change diff.Change, existing, from groupstatus.WayBack) action.
 	}
 
 	if from != existing {
-		decision = decision.Then(writeWayBack(have, from))
+		decision = decision.Then(writeRollbackPoint(have, from))
 	}
 	return decision
 }
@@ -105,23 +105,23 @@ func VerifyNewTemplate(in input.Cluster, group topology.Ref) action.VerifyTempla
 	return verify
 }
 
-// writeWayBack stores [groupstatus.Marks.RolledFrom] in the group's tags.
-func writeWayBack(group topology.AutoScalingGroup, from groupstatus.WayBack) action.Decision {
+// writeRollbackPoint stores [groupstatus.Marks.RolledFrom] in the group's tags.
+func writeRollbackPoint(group topology.AutoScalingGroup, from groupstatus.RollbackPoint) action.Decision {
 	return action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})
 }
 
-// markWayBack returns [groupstatus.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
-func markWayBack(in Input, group topology.AutoScalingGroup, from groupstatus.WayBack) groupstatus.WayBack {
+// nextRollbackPoint returns [groupstatus.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
+func nextRollbackPoint(in Input, group topology.AutoScalingGroup, from groupstatus.RollbackPoint) groupstatus.RollbackPoint {
 	ref := group.Ref()
 	current := in.OriginalVersion(ref, in.LaunchedVersion(ref, in.Live), from.Version)
-	good := cmp.Or(findValidatedVersion(in, group, from), from.Version, current)
+	good := cmp.Or(findLastGoodVersion(in, group, from), from.Version, current)
 	good = in.OriginalVersion(ref, good, from.Version, current)
 
 	// If the group is back on the marked version, an earlier attempt was rolled back. Whether that attempt was irreversible says
 	// nothing about this one, so the mark starts afresh.
 	irreversible := isIrreversible(in, group)
 	startsAfresh := current == from.Version && (irreversible || from.Irreversible)
-	fresh := groupstatus.WayBack{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
+	fresh := groupstatus.RollbackPoint{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
 	switch {
 	case !from.IsSet(), good != from.Version:
 		from = fresh
@@ -138,13 +138,13 @@ func markWayBack(in Input, group topology.AutoScalingGroup, from groupstatus.Way
 	return from
 }
 
-// findValidatedVersion returns the group's last good revision: the newest launch template version of which it has a healthy node, or
+// findLastGoodVersion returns the group's last good revision: the newest launch template version of which it has a healthy node, or
 // "".
 //
 // Say a rollout from version 1 to 2 is half done when a commit brings version 3, which fails. If nodes of 2 work, a rollback to 1
 // would replace them for nothing. If none ever has, a rollback to 2 might launch nothing at all. The desired content counts as newest:
 // if the commit is a revert to 1, and a node fails, a rollback to 2 would bring back what was reverted.
-func findValidatedVersion(in Input, group topology.AutoScalingGroup, from groupstatus.WayBack) (version string) {
+func findLastGoodVersion(in Input, group topology.AutoScalingGroup, from groupstatus.RollbackPoint) (version string) {
 	ref := group.Ref()
 
 	// New tags do not make the revision of this very attempt the last good one.

@@ -40,7 +40,7 @@ func newShortfall(workload string, failure health.Failure) Problem {
 
 // advanceLedger restarts the time limits of the workloads of which one more pod has moved.
 func (r *Record) advanceLedger(v *view, ledger *eviction.Ledger) {
-	hasSurplus := slices.Contains(slices.Collect(maps.Values(v.in.Fates)), groupstatus.Remove)
+	hasSurplus := slices.Contains(slices.Collect(maps.Values(v.in.Dispositions)), groupstatus.Remove)
 	hasSurge := slices.ContainsFunc(v.plan.groups, func(group trackedGroup) bool {
 		members := slices.DeleteFunc(v.in.InstancesOf(group.Ref), topology.Instance.IsGone)
 		return group.Ref.Kind == topology.KindAutoScalingGroup && len(members) > group.Desired

@@ -92,7 +92,7 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 		parallel         int
 		earlierReconcile bool
 		// emptyAs is the fate of the node of the earlier drain, if that has ended.
-		emptyAs groupstatus.Fate
+		emptyAs groupstatus.Disposition
 		next    string
 		want    condition.MessageID
 	}{

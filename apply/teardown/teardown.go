@@ -21,7 +21,7 @@ import (
 // recreate what is deleted too early.
 func Next(plan diff.Plan, change diff.Change) action.Decision {
 	if len(plan.Instances) > 0 && !order.IsGroupOrAttached(change.Have) {
-		return action.Wait(AwaitInstances(plan.Instances))
+		return action.Wait(DescribeRemaining(plan.Instances))
 	}
 
 	switch have := change.Have.(type) {
@@ -48,9 +48,9 @@ func TerminateOrphans(plan diff.Plan) (actions []action.Terminate) {
 	return actions
 }
 
-// AwaitInstances returns the wait for the instances that still exist. If any were not launched by the cluster, it
+// DescribeRemaining returns the wait for the instances that still exist. If any were not launched by the cluster, it
 // names only those, because an operator must terminate them.
-func AwaitInstances(instances []topology.Instance) condition.Condition {
+func DescribeRemaining(instances []topology.Instance) condition.Condition {
 	var foreign, ours []string
 	for _, instance := range instances {
 		if isLaunchedByCluster(instance) {

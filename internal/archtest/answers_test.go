@@ -34,7 +34,7 @@ var answers = []struct {
 	},
 	{
 		question: "how much of its time has a template used?",
-		ask:      "groupstatus.Trial.ReadySince",
+		ask:      "groupstatus.BootCanary.ReadySince",
 		name:     "Excused",
 		files:    []string{"internal/groupstatus/trial.go"},
 	},
@@ -58,8 +58,8 @@ var answers = []struct {
 	},
 	{
 		question: "will it be replaced?",
-		ask:      "input.Cluster.Fates",
-		name:     "ListFates",
+		ask:      "input.Cluster.Dispositions",
+		name:     "ListDispositions",
 		files:    nil,
 	},
 	{
@@ -100,7 +100,7 @@ var answers = []struct {
 	},
 	{
 		question: "does a rollback replace it?",
-		ask:      "action.Advice.Workers",
+		ask:      "action.Remediation.Workers",
 		name:     "KeptInRollback",
 		files:    []string{"apply/rollout/rollback.go"},
 	},
@@ -112,7 +112,7 @@ var answers = []struct {
 	},
 	{
 		question: "has it failed?",
-		ask:      "rollout.judgeSubject",
+		ask:      "rollout.assessSubject",
 		name:     "ReadySince",
 		files:    []string{"apply/input/groups.go", "apply/rollout/halt.go", "apply/rollout/subject.go"},
 	},

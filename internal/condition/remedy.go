@@ -3,7 +3,7 @@ package condition
 import "cmp"
 
 // AdvisesTermination reports whether the remedy suggests terminating an instance that may have etcd members. Such a condition
-// must go through quorum.JudgeAdvice before it is shown for a control-plane group.
+// must go through quorum.WithSafeRemedy before it is shown for a control-plane group.
 func (c Condition) AdvisesTermination() bool { return messages[c.MessageID].safeRemedy != "" }
 
 // WithoutTermination returns a copy whose remedy keeps the instance, and says why.

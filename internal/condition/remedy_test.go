@@ -17,7 +17,7 @@ func TestEachRemedyThatTerminatesCanBeJudged(t *testing.T) {
 
 	for id, message := range messages {
 		if strings.Contains(message.remedy, "terminate") && message.safeRemedy == "" && exempt[id] == "" {
-			t.Errorf("%s suggests a termination: give it a safeRemedy, and call quorum.JudgeAdvice", id)
+			t.Errorf("%s suggests a termination: give it a safeRemedy, and call quorum.WithSafeRemedy", id)
 		}
 	}
 }

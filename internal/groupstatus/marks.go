@@ -18,11 +18,11 @@ type Marks struct {
 	Halt Halt
 	// RolledFrom records the last launch template version that had a validated node before the rollout in progress. It is removed
 	// when the rollout has succeeded.
-	RolledFrom WayBack
+	RolledFrom RollbackPoint
 	// Terminated records the last instance that a repair terminated, and how many were terminated in a row.
 	Terminated Termination
 	// Unhealthy records an instance that had been ready, and when it was first seen unhealthy.
-	Unhealthy Sighting
+	Unhealthy UnhealthyInstance
 	// Round is set while nodes are replaced, for whatever reason.
 	Round Round
 	// Surge is set while the group's sizes are raised.
@@ -87,8 +87,8 @@ type ManifestDigests struct {
 // IsSet reports whether the manifests are known.
 func (d ManifestDigests) IsSet() bool { return d.Spec != "" }
 
-// A WayBack is the value of [topology.TagRolledFrom].
-type WayBack struct {
+// A RollbackPoint is the value of [topology.TagRolledFrom].
+type RollbackPoint struct {
 	// At is when the attempt began.
 	At time.Time
 	// Version is the launch template version that a rollback copies. Digest is that of the template that the attempt writes.
@@ -112,18 +112,18 @@ type WayBack struct {
 	Held bool
 }
 
-// RestoredFields returns [WayBack.Restores] as a list.
-func (w WayBack) RestoredFields() []string {
+// RestoredFields returns [RollbackPoint.Restores] as a list.
+func (w RollbackPoint) RestoredFields() []string {
 	return strings.FieldsFunc(w.Restores, func(r rune) bool { return r == ',' })
 }
 
 // IsSet reports whether the group has this mark.
-func (w WayBack) IsSet() bool { return !w.At.IsZero() }
+func (w RollbackPoint) IsSet() bool { return !w.At.IsZero() }
 
 // String returns the value of the tag.
-func (w WayBack) String() string { return topology.FormatFields(w.fields()) }
+func (w RollbackPoint) String() string { return topology.FormatFields(w.fields()) }
 
-func (w *WayBack) fields() []topology.TagField {
+func (w *RollbackPoint) fields() []topology.TagField {
 	return []topology.TagField{
 		{Key: "at", Value: &w.At},
 		{Key: "for", Value: &w.Digest},
@@ -204,8 +204,8 @@ func (t *Termination) fields() []topology.TagField {
 	}
 }
 
-// A Sighting is the value of [topology.TagUnhealthy].
-type Sighting struct {
+// An UnhealthyInstance is the value of [topology.TagUnhealthy].
+type UnhealthyInstance struct {
 	At       time.Time
 	Instance string
 	// Inconclusive is set while it is unknown whether the instance is broken.
@@ -213,12 +213,12 @@ type Sighting struct {
 }
 
 // IsSet reports whether the group has this mark.
-func (s Sighting) IsSet() bool { return !s.At.IsZero() }
+func (s UnhealthyInstance) IsSet() bool { return !s.At.IsZero() }
 
 // String returns the value of the tag.
-func (s Sighting) String() string { return topology.FormatFields(s.fields()) }
+func (s UnhealthyInstance) String() string { return topology.FormatFields(s.fields()) }
 
-func (s *Sighting) fields() []topology.TagField {
+func (s *UnhealthyInstance) fields() []topology.TagField {
 	return []topology.TagField{
 		{Key: "at", Value: &s.At},
 		{Key: "instance", Value: &s.Instance},

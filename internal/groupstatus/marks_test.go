@@ -31,7 +31,7 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 			Refused:      "9999",
 			Irreversible: true,
 		},
-		RolledFrom: WayBack{
+		RolledFrom: RollbackPoint{
 			At:           now.In(time.FixedZone("", 3600)),
 			Version:      "6",
 			Digest:       "d1",
@@ -45,7 +45,7 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 			Held:         true,
 		},
 		Terminated: Termination{At: now, Instance: "i-1", Count: 3, Digest: "d1"},
-		Unhealthy:  Sighting{At: now, Instance: "i-2", Inconclusive: true},
+		Unhealthy:  UnhealthyInstance{At: now, Instance: "i-2", Inconclusive: true},
 		Round:      Round{At: now},
 		TagKeys:    topology.MarkTags,
 	}

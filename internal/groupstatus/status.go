@@ -13,20 +13,20 @@ import (
 
 // A Status is what Quorate knows of a group beyond its observation. It is stored as JSON, and is zero for a group at rest.
 type Status struct {
-	// Tags has the halt, the way back, the surge and the count of repairs, in the form in which they are published on the group.
+	// Tags has the halt, the rollback point, the surge and the count of repairs, in the form in which they are published on the group.
 	Tags topology.Tags `json:"tags,omitempty"`
 	// LostAt is when the attempt was found without its record. It is zero again once a user has confirmed or reverted the attempt.
 	LostAt time.Time `json:"lostAt,omitzero"`
 
-	// Trial is that of the template which the group launches. It is zero outside an attempt.
-	Trial Trial `json:"trial,omitzero"`
+	// BootCanary is that of the template which the group launches. It is zero outside an attempt.
+	BootCanary BootCanary `json:"trial,omitzero"`
 	// Interrupted is the canary of an unproven template that the manifests still ask for, but that is no longer being tried.
-	Interrupted Trial `json:"interrupted,omitzero"`
+	Interrupted BootCanary `json:"interrupted,omitzero"`
 }
 
 // IsZero reports whether there is nothing to store.
 func (s Status) IsZero() bool {
-	return len(s.Tags) == 0 && s.LostAt.IsZero() && s.Trial == Trial{} && s.Interrupted == Trial{}
+	return len(s.Tags) == 0 && s.LostAt.IsZero() && s.BootCanary == BootCanary{} && s.Interrupted == BootCanary{}
 }
 
 // A Revision identifies the content of a launch template.
@@ -55,12 +55,12 @@ const (
 	Validated
 )
 
-// A Fate says what the plan does with an instance.
-type Fate int
+// A Disposition says what the plan does with an instance.
+type Disposition int
 
-// The fates.
+// The dispositions.
 const (
-	Keep Fate = iota
+	Keep Disposition = iota
 	// Replace is for an old instance, and Remove for one that a group which shrinks or is deleted has too many.
 	Replace
 	Remove
@@ -69,7 +69,7 @@ const (
 )
 
 // IsOld reports whether the plan lists the instance among those that go.
-func (f Fate) IsOld() bool { return f == Replace || f == Remove }
+func (f Disposition) IsOld() bool { return f == Replace || f == Remove }
 
 // A Machine is the status of one instance.
 type Machine struct {
@@ -149,29 +149,29 @@ func Advance(previous Status, seen Observation, want Revision, now time.Time) St
 
 	// A time limit belongs to a change. Another client's template only stops its clock.
 	inAttempt := seen.Marks.RolledFrom.IsSet()
-	continues := inAttempt && next.Trial.isLaunchedIn(seen)
-	if !continues && next.Trial.IsProving() && next.Interrupted == (Trial{}) {
-		next.Interrupted = next.Trial
-		next.Interrupted.SuspendedAt = cmp.Or(next.Trial.SuspendedAt, now)
+	continues := inAttempt && next.BootCanary.isLaunchedIn(seen)
+	if !continues && next.BootCanary.IsProving() && next.Interrupted == (BootCanary{}) {
+		next.Interrupted = next.BootCanary
+		next.Interrupted.SuspendedAt = cmp.Or(next.BootCanary.SuspendedAt, now)
 	}
 
 	// Only a change to what is being tried, or the end of a halt, starts it again.
 	isSuperseded := want != Revision{} && !next.Interrupted.IsSameChange(want)
 	if isSuperseded || seen.EndedHalt != (Halt{}) {
-		next.Interrupted = Trial{}
+		next.Interrupted = BootCanary{}
 	}
 
 	switch {
 	case !inAttempt:
-		next.Trial = Trial{}
+		next.BootCanary = BootCanary{}
 		return next
 	case !continues && next.Interrupted.isLaunchedIn(seen):
-		next.Trial, next.Interrupted = next.Interrupted, Trial{}
-		next.Trial.WrittenAt = now
+		next.BootCanary, next.Interrupted = next.Interrupted, BootCanary{}
+		next.BootCanary.WrittenAt = now
 	case !continues, seen.EndedHalt != (Halt{}):
-		next.Trial = Trial{WrittenAt: now}
+		next.BootCanary = BootCanary{WrittenAt: now}
 	}
 
-	next.Trial = next.Trial.advance(seen, now)
+	next.BootCanary = next.BootCanary.advance(seen, now)
 	return next
 }

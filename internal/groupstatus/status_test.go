@@ -11,7 +11,7 @@ var (
 	noon    = time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC)
 	large   = Revision{Template: "large", Boot: "large"}
 	tagged  = Revision{Template: "large, with a tag", Boot: "large"}
-	rolling = topology.Tags{topology.TagRolledFrom: WayBack{At: noon, Version: "1"}.String()}
+	rolling = topology.Tags{topology.TagRolledFrom: RollbackPoint{At: noon, Version: "1"}.String()}
 )
 
 func TestWhatRestartsTheTimeLimit(t *testing.T) {
@@ -41,14 +41,14 @@ func TestWhatRestartsTheTimeLimit(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			previous := Status{Trial: Trial{Revision: large, Version: "2", WrittenAt: noon, Since: noon}}
+			previous := Status{BootCanary: BootCanary{Revision: large, Version: "2", WrittenAt: noon, Since: noon}}
 			tc.seen.Marks = ParseMarks(rolling)
 			tc.seen.Version = "3"
 			tc.seen.Members = []Member{{Template: tc.seen.Launches.Template, Launched: now}}
 
 			next := Advance(previous, tc.seen, tc.seen.Launches, now)
 
-			if got := now.Sub(next.Trial.ReadySince(now)); got != tc.wantUsed {
+			if got := now.Sub(next.BootCanary.ReadySince(now)); got != tc.wantUsed {
 				t.Errorf("the template has used %s, want %s", got, tc.wantUsed)
 			}
 		})

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A Trial tracks whether a launch template produces a working node, and how much time it has had for that. It outlives the instances,
+// A BootCanary tracks whether a launch template produces a working node, and how much time it has had for that. It outlives the instances,
 // which Auto Scaling or an autoscaler may replace before any of them is late.
-type Trial struct {
+type BootCanary struct {
 	Revision
 	// Version is the newest version of the template. WrittenAt is when the group was first seen with its content.
 	Version   string    `json:"version"`
@@ -30,14 +30,14 @@ type Trial struct {
 }
 
 // IsProving reports whether the template has had an instance, and none has worked yet.
-func (t Trial) IsProving() bool { return !t.Proven && !t.Since.IsZero() }
+func (t BootCanary) IsProving() bool { return !t.Proven && !t.Since.IsZero() }
 
 // usualJoinTime is how long an instance takes at most to join if nothing is wrong. The cluster autoscaler gives up on one after
 // 15 minutes by default (--max-node-provision-time).
 const usualJoinTime = 5 * time.Minute
 
-// IsCanaryLate reports whether the template should have produced a working node by now, and has not.
-func (t Trial) IsCanaryLate(now time.Time) bool {
+// ExceedsJoinTime reports whether the template should have produced a working node by now, and has not.
+func (t BootCanary) ExceedsJoinTime(now time.Time) bool {
 	return t.IsProving() && now.Sub(t.Start) > usualJoinTime
 }
 
@@ -46,7 +46,7 @@ func (t Trial) IsCanaryLate(now time.Time) bool {
 //
 // Say the limit is 20 minutes, and the cluster autoscaler replaces each instance that has not joined after 15. With a clock for each
 // instance, none would ever be late, and a template that cannot boot would never halt.
-func (t Trial) ReadySince(launched time.Time) time.Time {
+func (t BootCanary) ReadySince(launched time.Time) time.Time {
 	hasOwnLimit := t.Proven && launched.After(t.Start)
 	if t.Start.IsZero() || hasOwnLimit {
 		return launched
@@ -55,7 +55,7 @@ func (t Trial) ReadySince(launched time.Time) time.Time {
 }
 
 // isLaunchedIn reports whether the group launches the change that the canary is for. A rollback is another change, even if only its labels differ.
-func (t Trial) isLaunchedIn(seen Observation) bool {
+func (t BootCanary) isLaunchedIn(seen Observation) bool {
 	if t.WrittenAt.IsZero() {
 		return false
 	}
@@ -63,12 +63,12 @@ func (t Trial) isLaunchedIn(seen Observation) bool {
 }
 
 // hasTemplateOf also compares the numbers, because an upgrade of Quorate can change the digest of a version.
-func (t Trial) hasTemplateOf(seen Observation) bool {
+func (t BootCanary) hasTemplateOf(seen Observation) bool {
 	return t.Template == seen.Launches.Template || t.Version == seen.Version
 }
 
 // advance starts the clock with the first instance, and stops it while no instance could prove the template.
-func (t Trial) advance(seen Observation, now time.Time) Trial {
+func (t BootCanary) advance(seen Observation, now time.Time) BootCanary {
 	if !t.hasTemplateOf(seen) {
 		t.WrittenAt = now
 	}

@@ -28,7 +28,7 @@ var toleratedFailures = map[string]string{
 	`\.save < .*(Evaluate|RecordDone)`: "the next reconcile saves the drift history",
 	`\.RecordDrain < \S+\.drainNode`:   "a control-plane node that is out of service must finish its drain",
 	`\.WorkerBalancers < actual\.`:     "it shows as soon as a worker would leave, because the gate reads them again",
-	`returnToService < \S+\.runMoves`:  "it follows a refused call, which the status shows, and the next reconcile tries again",
+	`returnToService < \S+\.runActions`:  "it follows a refused call, which the status shows, and the next reconcile tries again",
 	`Update < \S+\.saveRecords`:        "it shows as soon as a node would be replaced without the saved baseline",
 }
 

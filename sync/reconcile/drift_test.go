@@ -101,7 +101,7 @@ func TestACommitOverwritesTheDriftOfATemplateOnlyWithAConfirmation(t *testing.T)
 		manifest := strings.Replace(withDriftPolicy("report"), "machineType: t3.medium\n  minSize: 3", "machineType: t3.xlarge\n  minSize: 3", 1)
 		n.commitManifest(manifest, "larger workers")
 		n.reconcileForMinutes(5)
-		if !n.last.Hold.Is(condition.DriftConflict) || dc.read(n) != drifted {
+		if !n.last.Blocker.Is(condition.DriftConflict) || dc.read(n) != drifted {
 			t.Fatalf("want a DriftConflict hold and unchanged workers, got instance types %s: %s", dc.read(n), n.last.Status.SyncReason().String())
 		}
 		n.commitManifest(withConfirmation(manifest, n.last.Planned.Drift.Overwrite.ID), "confirm")

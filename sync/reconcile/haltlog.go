@@ -28,7 +28,7 @@ var haltRules = map[condition.MessageID]string{
 
 // record logs the halts of a reconcile that are not logged yet.
 func (h *haltLog) record(log *slog.Logger, cluster string, report apply.Report) {
-	write := func(halt action.Advice, version string) {
+	write := func(halt action.Remediation, version string) {
 		log.Warn("halting the rollout",
 			"cluster", cluster,
 			"group", halt.Group.Name,
@@ -41,7 +41,7 @@ func (h *haltLog) record(log *slog.Logger, cluster string, report apply.Report) 
 
 	for _, repair := range report.Repairs {
 		if repair.Verb == action.VerbHalt && repair.Acted && repair.Err == nil {
-			write(repair.Advice, repair.Version)
+			write(repair.Remediation, repair.Version)
 		}
 	}
 
@@ -53,7 +53,7 @@ func (h *haltLog) record(log *slog.Logger, cluster string, report apply.Report) 
 
 		since := halt.Reason.Since.Unix() // a stored time can lose its fraction of a second
 		if last, _ := h.began.Swap(haltKey{cluster: cluster, rule: rule}, since); last != since {
-			write(action.Advice{Group: halt.Group, Rule: rule, Reason: halt.Reason}, "")
+			write(action.Remediation{Group: halt.Group, Rule: rule, Reason: halt.Reason}, "")
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 // Apply would go on to zone b.
 func decideMode(result Result, mayWrite bool) (input.Mode, condition.Condition) {
 	planned := result.Planned
-	reason := holdReason(result)
+	reason := findBlocker(result)
 
 	isUnconfirmedTakeover := result.Verdict != nil && result.Verdict.Reason.Is(condition.PlanUnconfirmed)
 	isPartlyDeleted := planned.Plan.IsTeardown() && planned.Identity.DeletionBegan()
@@ -37,8 +37,8 @@ func decideMode(result Result, mayWrite bool) (input.Mode, condition.Condition) 
 	return input.ModeFinishInFlight, reason
 }
 
-// holdReason returns the first reason why the plan must not be applied, or the zero condition.
-func holdReason(result Result) condition.Condition {
+// findBlocker returns the first reason why the plan must not be applied, or the zero condition.
+func findBlocker(result Result) condition.Condition {
 	if result.Err != nil {
 		return apply.ReasonOf(result.Err)
 	}

@@ -42,8 +42,8 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 				n.sim.unblockDrains()
 				c.hold(n)
 				n.reconcileForMinutes(30)
-				if got := n.last; got.Mode != input.ModeFinishInFlight || !got.Hold.IsSet() || c.code != "" && got.Hold.MessageID != c.code || got.Report.ControlPlane == nil {
-					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.ControlPlane != nil), got.Hold.MessageID, got.Hold)
+				if got := n.last; got.Mode != input.ModeFinishInFlight || !got.Blocker.IsSet() || c.code != "" && got.Blocker.MessageID != c.code || got.Report.ControlPlane == nil {
+					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.ControlPlane != nil), got.Blocker.MessageID, got.Blocker)
 				}
 				for _, etcd := range n.last.Health.Etcd {
 					if etcd.Healthy != 3 {

@@ -25,7 +25,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	planner := run.planner
 	planner.Observer.Nodes = in.Kubernetes.Nodes
 
-	// A reconcile that neither runs nor predicts operations needs only what health is judged from.
+	// A reconcile that neither runs nor predicts operations needs only what health is assessed from.
 	onlyMonitors := in.Mode == input.ModePlanOnly && !run.inspects
 	request := actual.Request{
 		State:      in.State,
@@ -71,10 +71,10 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 
 	// The rollout is tracked within the statuses and the limits, so they come first.
 	in.Cluster = in.WithStatuses(input.Stored{
-		Statuses:      stored.Statuses,
-		IsLost:        loadErr == nil && !onlyMonitors && stored.IsEmpty(),
-		IsValidated:   stored.IsValidated,
-		IsCanarySpent: stored.Backstops.IsCanarySpent,
+		Statuses:     stored.Statuses,
+		IsLost:       loadErr == nil && !onlyMonitors && stored.IsEmpty(),
+		IsValidated:  stored.IsValidated,
+		IsCanaryLost: stored.Backstops.IsCanaryLost,
 	})
 	in = withBackstops(in, stored)
 

@@ -27,7 +27,7 @@ func inputOf(planned planning.Planned, manifests desired.Cluster) apply.Input {
 func (run reconcileRun) newInput(result Result) apply.Input {
 	in := inputOf(result.Planned, run.Cluster)
 	if isGated(result.Verdict) {
-		in.Paused = result.Hold
+		in.Paused = result.Blocker
 	}
 	in.Growth = result.growth
 	in.Kubernetes.Nodes = result.Planned.Nodes
@@ -60,9 +60,9 @@ func (run reconcileRun) maintenancePolicy(result Result) etcd.MaintenancePolicy 
 	policy.Threshold = settings.Threshold()
 	policy.Scheduled = settings.IsDefragDue(time.Now())
 
-	policy.Hold = run.Source.CheckWindow(run.Cluster)
+	policy.Blocker = run.Source.CheckWindow(run.Cluster)
 	if result.Mode == input.ModeApply && !result.Planned.Plan.Empty() {
-		policy.Hold = condition.Of(condition.LeftToNext, "why", "etcd is defragmented after the plan is applied")
+		policy.Blocker = condition.Of(condition.LeftToNext, "why", "etcd is defragmented after the plan is applied")
 	}
 	return policy
 }

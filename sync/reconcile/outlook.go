@@ -33,11 +33,11 @@ func (run reconcileRun) forecast(planned planning.Planned) status.Outlook {
 	if !verdict.Overridable {
 		return status.Outlook{Outlook: outlook}
 	}
-	return status.Outlook{Outlook: outlook, Exempt: findRemedy(planned)}
+	return status.Outlook{Outlook: outlook, Exempt: findExemptPart(planned)}
 }
 
-// findRemedy returns the part of a plan that [reconcileRun.enforceRules] lets go ahead, or "".
-func findRemedy(planned planning.Planned) status.Remedy {
+// findExemptPart returns the part of a plan that [reconcileRun.enforceRules] lets go ahead, or "".
+func findExemptPart(planned planning.Planned) status.Remedy {
 	if _, found := planned.RevertPart(); found {
 		return status.RemedyRevert
 	}

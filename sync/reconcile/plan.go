@@ -54,7 +54,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 		result.growth = run.findGrowth(planned, result.Verdict)
 	}
 
-	if holdReason(result).IsSet() || result.postponed.IsSet() {
+	if findBlocker(result).IsSet() || result.postponed.IsSet() {
 		result.outlook = run.forecast(planned)
 	}
 	return run, result
@@ -120,7 +120,7 @@ func (run reconcileRun) planWithImageUpdates(ctx context.Context, opts planning.
 		verdict = run.evaluateRules(planned, withoutOverride) // an override is not for an image that no commit asked for
 	}
 
-	opts.ImageWait = holdReason(Result{Planned: planned})
+	opts.ImageWait = findBlocker(Result{Planned: planned})
 	if isGated(verdict) {
 		opts.ImageWait = verdict.Reason
 	}

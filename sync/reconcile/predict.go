@@ -32,16 +32,16 @@ func (i Inspection) predictResult(planner planning.Planner) Result {
 	}
 
 	const mayWrite = true // the prediction is for the process that holds the lease
-	result.Mode, result.Hold = decideMode(result, mayWrite)
-	if result.Hold.Is(condition.Paused) {
-		result.Report.Paused = result.Hold
+	result.Mode, result.Blocker = decideMode(result, mayWrite)
+	if result.Blocker.Is(condition.Paused) {
+		result.Report.Paused = result.Blocker
 	}
 
 	result.Health = i.assessHealth(planner, result)
 	return result
 }
 
-// assessHealth judges the observed cluster as a reconcile with the given result would.
+// assessHealth assesses the observed cluster as a reconcile with the given result would.
 func (i Inspection) assessHealth(planner planning.Planner, result Result) health.Report {
 	last := i.recorded
 	if i.isServiceRunning() {

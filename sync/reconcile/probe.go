@@ -77,7 +77,7 @@ func (f healthFacts) withoutAWS(seen actual.Observation, refreshed healthFacts, 
 	return refreshed
 }
 
-// newProbeRequest asks for no more pods than health judges.
+// newProbeRequest asks for no more pods than health assesses.
 func (f healthFacts) newProbeRequest(now time.Time) actual.Request {
 	return actual.Request{Namespaces: f.namespaces, EvictedFrom: f.settings.Unrecovered.ListNamespaces(now)}
 }

@@ -23,7 +23,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 	problem, isTransient := findHealthProblem(result)
 
 	// A node that is never replaced becomes a finding or needs a person, so it cannot keep a slot for ever.
-	isForPerson := func(wait condition.Condition) bool { return wait.NeedsPerson() && !wait.Is(result.Hold.MessageID) }
+	isForPerson := func(wait condition.Condition) bool { return wait.NeedsPerson() && !wait.Is(result.Blocker.MessageID) }
 	isFinishing := result.Status.Operation.InFlight && !slices.ContainsFunc(result.Report.WaitReasons(), isForPerson)
 
 	outcome := promotion.Outcome{
@@ -44,17 +44,17 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 	}
 
 	switch {
-	case outcome.NeedsPerson, result.Hold.Is(condition.PlanUnconfirmed):
+	case outcome.NeedsPerson, result.Blocker.Is(condition.PlanUnconfirmed):
 		outcome.Obstacle = result.Status.SyncReason().Cause()
 	case result.Status.Reconcile.Stopped:
 		outcome.Obstacle = "it is stopped"
 	case !outcome.Applied && !outcome.AtWork && !outcome.WaitsForOthers:
-		outcome.Obstacle = result.Hold.Cause() // a pause, a freeze or a window
+		outcome.Obstacle = result.Blocker.Cause() // a pause, a freeze or a window
 	}
 	return outcome
 }
 
-// findHealthProblem judges a cluster by its health and by the checks of its latest rollout. It returns the zero condition for a
+// findHealthProblem assesses a cluster by its health and by the checks of its latest rollout. It returns the zero condition for a
 // healthy one. isTransient reports whether the problem can clear without any action.
 func findHealthProblem(result Result) (problem condition.Condition, isTransient bool) {
 	current := result.Status

@@ -40,7 +40,7 @@ type Backend interface {
 // Applier changes a cluster. [apply.Applier] implements it.
 type Applier interface {
 	Run(ctx context.Context, in apply.Input) apply.Report
-	GiveBack(ctx context.Context, in apply.Input) error
+	CleanUp(ctx context.Context, in apply.Input) error
 	MarkApplied(ctx context.Context, ids []string) error
 }
 
@@ -120,7 +120,7 @@ func (run reconcileRun) confirmCommit(ctx context.Context) error {
 	return run.Source.ConfirmCommit(ctx, run.Commit)
 }
 
-// Run is one reconcile: it plans, decides the mode, observes the cluster, judges its health, runs the operations, and builds the
+// Run is one reconcile: it plans, decides the mode, observes the cluster, assesses its health, runs the operations, and builds the
 // status. Without a plan, it still observes and repairs the cluster.
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	var requests awsapi.Requests
@@ -130,7 +130,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	run, result := r.plan(ctx, req, &checks.results)
 
 	run.authorize(ctx, &result)
-	r.cfg.Log.Debug("decision", "cluster", req.Cluster.Name, "mode", result.Mode, "reason", result.Hold.String())
+	r.cfg.Log.Debug("decision", "cluster", req.Cluster.Name, "mode", result.Mode, "reason", result.Blocker.String())
 
 	// A repair has no plan that announces it, and must be in the audit log even if the process is killed.
 	if !result.hasStartRecord() {
@@ -155,7 +155,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		// Even a repair could undo what a newer release has begun.
 		if reason := findNewerState(in); reason.IsSet() {
 			result.Err = condition.Fail(reason)
-			result.Hold = reason
+			result.Blocker = reason
 			result.Mode = input.ModePlanOnly
 			in.Mode = input.ModePlanOnly
 		}
@@ -198,7 +198,7 @@ func (run reconcileRun) authorize(ctx context.Context, result *Result) {
 		result.Err = run.queueRestore(ctx, result)
 	}
 
-	result.Mode, result.Hold = decideMode(*result, run.mayWrite())
+	result.Mode, result.Blocker = decideMode(*result, run.mayWrite())
 	if result.Err != nil || result.Mode == input.ModePlanOnly {
 		return
 	}
@@ -206,12 +206,12 @@ func (run reconcileRun) authorize(ctx context.Context, result *Result) {
 	// The plan must not run without its records.
 	if err := run.saveRecords(ctx, *result); err != nil {
 		result.Err = err
-		result.Mode, result.Hold = decideMode(*result, run.mayWrite())
+		result.Mode, result.Blocker = decideMode(*result, run.mayWrite())
 	}
 }
 
-// GiveBack resumes the launches that earlier reconciles have suspended, and removes their taints. It needs the lease.
-func (r *Reconciler) GiveBack(ctx context.Context, req Request) error {
+// CleanUp resumes the launches that earlier reconciles have suspended, and removes their taints. It needs the lease.
+func (r *Reconciler) CleanUp(ctx context.Context, req Request) error {
 	read, err := r.readWithoutPlan(ctx, req)
 	if err != nil {
 		return err
@@ -226,5 +226,5 @@ func (r *Reconciler) GiveBack(ctx context.Context, req Request) error {
 	if reason := read.input.Facts.NewerTag; reason.IsSet() {
 		return condition.Fail(reason)
 	}
-	return read.run.applier.GiveBack(ctx, read.input)
+	return read.run.applier.CleanUp(ctx, read.input)
 }

@@ -19,7 +19,7 @@ func TestATagThatItsReaderRefusesBlocksTheCommit(t *testing.T) {
 		n.toleratesErrors = true
 		n.reconcile()
 
-		hold := n.last.Hold
+		hold := n.last.Blocker
 		if !hold.Is(condition.ManifestRefused) {
 			t.Fatalf("hold = %q, want a refused manifest", hold)
 		}

@@ -43,7 +43,7 @@ func (run reconcileRun) queueRestore(ctx context.Context, result *Result) error 
 	restorer := run.planner.Restorer()
 	planned := &result.Planned
 
-	planProceeds := !holdReason(*result).IsSet()
+	planProceeds := !findBlocker(*result).IsSet()
 	if planProceeds {
 		planned.Restore.Next.Manifests = planned.SpecDigest
 	}

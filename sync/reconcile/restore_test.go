@@ -95,7 +95,7 @@ func TestARestoreThatWaitsIsShownAndIsVoidOnceEtcdHasRecovered(t *testing.T) {
 		before := n.controlPlaneInstances()
 		n.commitManifest(withConfirmation(withRestoreRequest(small), id), "resume")
 		n.reconcileForMinutes(5)
-		if !n.last.Hold.Is(condition.RestoreUnconfirmed) || !slices.Equal(before, n.controlPlaneInstances()) {
+		if !n.last.Blocker.Is(condition.RestoreUnconfirmed) || !slices.Equal(before, n.controlPlaneInstances()) {
 			t.Errorf("want RestoreUnconfirmed and the same instances; the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
 		}
 	})
@@ -112,7 +112,7 @@ func TestARestoreDoesNotStopAControlPlaneThatCannotLaunchAgain(t *testing.T) {
 		n.deregisterImageOf(before[0])
 		n.commitManifest(withConfirmation(withRestoreRequest(small), id), "confirm")
 		n.reconcileForMinutes(5)
-		if !n.last.Hold.Is(condition.RestoreCannotLaunch) || !slices.Equal(before, n.controlPlaneInstances()) {
+		if !n.last.Blocker.Is(condition.RestoreCannotLaunch) || !slices.Equal(before, n.controlPlaneInstances()) {
 			t.Fatalf("want RestoreCannotLaunch and the same instances; the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
 		}
 
@@ -132,7 +132,7 @@ func TestARestoreWhoseResultDiffersIsReportedAndNotRepeated(t *testing.T) {
 		n.sim.mismatches = 3
 		n.commitManifest(withRestoreRequest(small), "ask")
 		n.commitManifest(withConfirmation(withRestoreRequest(small), n.awaitRequest(confirm.Overwrite)), "confirm")
-		n.until("the mismatch is reported", time.Hour, func() bool { return n.last.Hold.Is(condition.RestoreMismatch) })
+		n.until("the mismatch is reported", time.Hour, func() bool { return n.last.Blocker.Is(condition.RestoreMismatch) })
 		n.reconcileForMinutes(10)
 		n.commitManifest(withConfirmation(withRestoreRequest(small), n.awaitRequest(confirm.AcceptData)), "accept")
 		n.until("the workers are replaced", 2*time.Hour, n.isConverged)

@@ -26,9 +26,9 @@ type Result struct {
 	Verdict *rules.Verdict
 	// Override is the confirmation ID with which a user overrode the rules, or empty.
 	Override string
-	// Mode is what the reconcile was allowed to do. Hold is why it did not apply the plan.
-	Mode input.Mode
-	Hold condition.Condition
+	// Mode is what the reconcile was allowed to do. Blocker is why it did not apply the plan.
+	Mode    input.Mode
+	Blocker condition.Condition
 	// Err is why there is no plan, or why it could not be started. The cluster may still have been observed and repaired.
 	Err error
 
@@ -44,7 +44,7 @@ type Result struct {
 
 // NotRun returns the result of a reconcile that could not begin, or that has panicked.
 func NotRun(err error) Result {
-	result := Result{Err: err, Mode: input.ModePlanOnly, Hold: apply.ReasonOf(err)}
+	result := Result{Err: err, Mode: input.ModePlanOnly, Blocker: apply.ReasonOf(err)}
 	result.Status = status.Build(result.StatusInput())
 	return result
 }

@@ -143,7 +143,7 @@ const withoutOverride = false
 // evaluateRules asks the rules of the manifests' source, such as a Git repository's quorate.yaml, whether the plan may proceed. It
 // returns nil if the plan has no effect, or if it is already refused or paused.
 func (run reconcileRun) evaluateRules(planned planning.Planned, overridden bool) *rules.Verdict {
-	if !hasEffect(planned) || holdReason(Result{Planned: planned}).IsSet() {
+	if !hasEffect(planned) || findBlocker(Result{Planned: planned}).IsSet() {
 		return nil
 	}
 

@@ -123,7 +123,7 @@ func TestOnlyWorkersCanSwitchToSpot(t *testing.T) {
 		n := newScenario(t, small)
 		n.commitManifest(onSpot(small, "Master"), "spot")
 		n.reconcileForMinutes(1)
-		if !n.last.Hold.Is(condition.SpotControlPlane) || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
+		if !n.last.Blocker.Is(condition.SpotControlPlane) || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
 			t.Errorf("want SpotControlPlane and no group changed, got: %s", n.last.Status.SyncReason())
 		}
 		n.commitManifest(onSpot(small, "Node"), "spot workers")

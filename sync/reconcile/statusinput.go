@@ -64,8 +64,8 @@ func (r Result) StatusInput() status.Input {
 	}
 	if r.postponed.IsSet() {
 		in.Notices = append(in.Notices, r.postponed)
-	} else if in.RestoreRuns && r.Hold.Override != "" {
-		in.Notices = append(in.Notices, r.Hold) // the restore takes its place among the conditions
+	} else if in.RestoreRuns && r.Blocker.Override != "" {
+		in.Notices = append(in.Notices, r.Blocker) // the restore takes its place among the conditions
 	}
 
 	if r.Err != nil {

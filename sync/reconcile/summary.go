@@ -76,8 +76,8 @@ func listCaveats(planned planning.Planned, report apply.Report) []string {
 	if warnings := report.Rollout.Warnings; len(warnings) > 0 {
 		caveats = append(caveats, "was already failing: "+printable.JoinFirst(warnings, 1, ", "))
 	}
-	if strays := report.Rollout.Strays; strays != "" {
-		caveats = append(caveats, strays)
+	if unrelated := report.Rollout.UnrelatedFailures; unrelated != "" {
+		caveats = append(caveats, unrelated)
 	}
 
 	// The full condition of a newer image would be truncated before its remedy.

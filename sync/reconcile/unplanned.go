@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/records"
 )
 
-// An unplannedRead is a cluster that was read from AWS without its manifests. That is enough to judge its health and to repair it.
+// An unplannedRead is a cluster that was read from AWS without its manifests. That is enough to assess its health and to repair it.
 type unplannedRead struct {
 	// run is for the cluster as the last manifests that were allowed to proceed describe it.
 	run      reconcileRun

@@ -86,7 +86,7 @@ func isMakingProgress(s status.Status) bool {
 // conditions, because their messages contain times and counts.
 func digestBlockers(result reconcile.Result) [sha256.Size]byte {
 	text := fmt.Appendln(nil, len(result.Planned.Blockers))
-	text = fmt.Appendln(text, result.Hold.MessageID, result.Planned.ReportedDrift().MessageID)
+	text = fmt.Appendln(text, result.Blocker.MessageID, result.Planned.ReportedDrift().MessageID)
 	if seen := result.Report.ControlPlane; seen != nil {
 		for _, node := range seen.Nodes {
 			text = fmt.Appendln(text, node.Group, node.Ready())

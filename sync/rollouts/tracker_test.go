@@ -59,7 +59,7 @@ func repairingResult(code condition.MessageID) reconcile.Result {
 	return modified(rollingResult(3, "b"), func(r *reconcile.Result) {
 		var rollback apply.Repair
 		rollback.Group, rollback.Reason = group.Ref(), condition.Of(code)
-		r.Report.Halts = []apply.Halt{{Reason: rollback.Reason, IsSettled: true}}
+		r.Report.Halts = []apply.Halt{{Reason: rollback.Reason, IsFinal: true}}
 		r.Report.Repairs = []apply.Repair{rollback}
 	})
 }

@@ -33,8 +33,8 @@ func waitingFor(codes ...condition.MessageID) Input {
 
 func haltedWith(code condition.MessageID, retryID string) Input {
 	in := waitingFor(condition.RollStillHalted)
-	in.Report.Repairs = []apply.Repair{{Advice: action.Advice{Reason: condition.Of(code, "confirm", retryID)}}}
-	in.Report.Halts = []apply.Halt{{Reason: condition.Of(condition.RollHalted, "confirm", retryID), IsSettled: true}}
+	in.Report.Repairs = []apply.Repair{{Remediation: action.Remediation{Reason: condition.Of(code, "confirm", retryID)}}}
+	in.Report.Halts = []apply.Halt{{Reason: condition.Of(condition.RollHalted, "confirm", retryID), IsFinal: true}}
 	return in
 }
 

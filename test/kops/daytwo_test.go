@@ -78,7 +78,7 @@ func TestKopsClusterSwitchesItsNetworkOnAConfirmation(t *testing.T) {
 	if !strings.Contains(readStore(t, w, kopstest.Bucket)[topology.BootstrapChannel], "projectcalico") {
 		t.Errorf("Calico is not published with the confirmation %s", id)
 	}
-	if hold := s.newOperator(t, w, id)().Hold; !hold.Is(condition.NetworkWouldBeCut) {
+	if hold := s.newOperator(t, w, id)().Blocker; !hold.Is(condition.NetworkWouldBeCut) {
 		t.Errorf("the way back needs no confirmation of its own: %s", hold)
 	}
 }

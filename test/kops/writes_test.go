@@ -535,7 +535,7 @@ func (s stage) checkRefusal(t *testing.T, r refusal) {
 		return to.operation == "ec2:CreateTags" && strings.HasPrefix(to.resource, "instance/") // how long it took to become ready
 	})
 	if !slices.ContainsFunc(result.Planned.Plan.Forbidden(), func(c diff.Change) bool { return c.Reason.MessageID == r.code }) {
-		t.Errorf("want the refusal %s, got %s: %s", r.code, result.Hold.MessageID, result.Hold)
+		t.Errorf("want the refusal %s, got %s: %s", r.code, result.Blocker.MessageID, result.Blocker)
 	}
 	if len(written) > 0 || !maps.Equal(before, readStore(t, w, kopstest.Bucket)) {
 		t.Errorf("the refused edit has changed the state store or AWS: %v", slices.Collect(maps.Keys(written)))

@@ -16,7 +16,7 @@ func missingRule(protocol string, from, to int) diff.Change {
 }
 
 func TestWhichCorrectionsCountTowardsTheLimit(t *testing.T) {
-	mark := groupstatus.WayBack{Version: "1", At: noon}.String()
+	mark := groupstatus.RollbackPoint{Version: "1", At: noon}.String()
 	var atRest topology.Tags
 	rolling := topology.Tags{topology.TagRolledFrom: mark}
 	halted := topology.Tags{topology.TagRolledFrom: mark, topology.TagHalted: mark}

@@ -141,7 +141,7 @@ func (d *draft) offerDeadNodeReplacements() {
 		if !dead.Proven {
 			d.Confirmations.Add(dead.Confirmation)
 		}
-		if !dead.Wait().IsSet() {
+		if !dead.CheckConfirmed().IsSet() {
 			d.replacesDeadNode = true
 		}
 	}

@@ -34,7 +34,7 @@ func (r halfRolled) plan(t *testing.T) Planned {
 	}
 
 	ref := r.have.Ref()
-	mark := groupstatus.WayBack{At: time.Now(), Version: r.from}
+	mark := groupstatus.RollbackPoint{At: time.Now(), Version: r.from}
 	p := Planned{Drift: &r.report}
 	p.Cluster.Topology = build(r.want)
 	p.State.Topology = build(r.have)

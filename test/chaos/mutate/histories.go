@@ -153,7 +153,7 @@ var rolloutPromises = []promise{
 		name:  "a worker leaves its load balancers first",
 		rule:  "departure",
 		needs: `with=service.* ` + rollsWorkers,
-		edits: []edit{runAfter("apply/node/worker.go", "awaitDeparture() condition.Condition {", "w.Targets = nil")},
+		edits: []edit{runAfter("apply/node/worker.go", "checkConnectionsAndVolumes() condition.Condition {", "w.Targets = nil")},
 	},
 	{
 		name:  "a worker's volumes detach first",
@@ -196,7 +196,7 @@ var rolloutPromises = []promise{
 		rule:  "order|skew",
 		needs: `(type|image|kubelet)=all|upgrade`,
 		edits: []edit{
-			runAfter("apply/rollout/turn.go", "func takeTurnInOrder(in input.Cluster, step order.Step) Turn {", "step.After = nil"),
+			runAfter("apply/rollout/turn.go", "func decideInOrder(in input.Cluster, step order.Step) Turn {", "step.After = nil"),
 		},
 	},
 	{
@@ -226,7 +226,7 @@ var rolloutPromises = []promise{
 		rule:  "rollback",
 		needs: `no-boot|bad-cni|refused-type`,
 		edits: []edit{
-			runAfter("apply/rollout/rollback.go", "func restoreTemplate(group input.Group, where string) action.Advice {", `return waitWhileHalted(group, where, "")`),
+			runAfter("apply/rollout/rollback.go", "func restoreTemplate(group input.Group, where string) action.Remediation {", `return reportWhileHalted(group, where, "")`),
 		},
 	},
 }
@@ -249,8 +249,8 @@ var backstopPromises = []promise{
 		rule:  "unproven-template",
 		needs: `autoscaler.*no-boot=(nodes|workers)`,
 		edits: []edit{
-			runAfter("apply/backstop/replacements.go", "IsCanarySpent(in input.Cluster, group topology.Ref) bool {", "return false"),
-			runAfter("internal/groupstatus/trial.go", "advance(seen Observation, now time.Time) Trial {", "return Trial{}"),
+			runAfter("apply/backstop/replacements.go", "IsCanaryLost(in input.Cluster, group topology.Ref) bool {", "return false"),
+			runAfter("internal/groupstatus/trial.go", "advance(seen Observation, now time.Time) BootCanary {", "return BootCanary{}"),
 		},
 	},
 	{
@@ -373,7 +373,7 @@ var healthPromises = []promise{
 		name:  "a failed control-plane node is replaced",
 		rule:  "repair|prompt-repair",
 		needs: `hang=cp-. \d\d`,
-		edits: []edit{runAfter("apply/repair/controlplane.go", "terminateUnhealthy() action.Advice {", "return action.Advice{}")},
+		edits: []edit{runAfter("apply/repair/controlplane.go", "terminateUnhealthy() action.Remediation {", "return action.Remediation{}")},
 	},
 	{
 		name:  "one failed check replaces no node",
