@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
@@ -217,4 +218,18 @@ func (p *planRun) prepareEtcdChange(ctx context.Context, out *Outcome) (err erro
 		}
 	}
 	return p.execute(ctx, "rollout", rollout.BeforeEtcdChange(p.in.Cluster, existing), out)
+}
+
+// once gives all steps the result of the first call.
+type once struct {
+	first sync.Once
+	err   error
+}
+
+func (o *once) Do(f func() error) error {
+	o.first.Do(func() {
+		defer condition.Recover(&o.err)
+		o.err = f()
+	})
+	return o.err
 }

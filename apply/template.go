@@ -71,7 +71,7 @@ func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, ve
 
 	verify := rollout.VerifyNewTemplate(e.in.Cluster, group)
 	if e.in.IsRolledBack(group) {
-		if verify, err = e.readRollbackSettings(ctx, group, from); err != nil {
+		if verify, err = e.readSettings(ctx, group, from); err != nil {
 			return err
 		}
 	}
@@ -83,8 +83,8 @@ func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, ve
 	return e.execute(ctx, "rollout", action.Do(verify, markAccepted), &Outcome{Ref: group})
 }
 
-// readRollbackSettings returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
-func (e *executor) readRollbackSettings(ctx context.Context, group topology.Ref, from groupstatus.RollbackPoint) (action.VerifyTemplate, error) {
+// readSettings returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
+func (e *executor) readSettings(ctx context.Context, group topology.Ref, from groupstatus.RollbackPoint) (action.VerifyTemplate, error) {
 	if from.Launch == "" {
 		return action.VerifyTemplate{Group: group.Name}, nil
 	}
@@ -140,7 +140,7 @@ func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out 
 func (e *executor) restoreLaunch(ctx context.Context, group input.Group, version string, out *Outcome) error {
 	// The settings are read first. Without them, the old template may launch nothing at all.
 	from := group.Marks.RolledFrom
-	restoreSettings, err := e.readRollbackSettings(ctx, group.Ref, from)
+	restoreSettings, err := e.readSettings(ctx, group.Ref, from)
 	if err != nil {
 		return err
 	}

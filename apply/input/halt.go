@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -59,4 +60,34 @@ func RetryLostAttempt(scope confirm.Scope, status groupstatus.Status) confirm.Re
 func (in Cluster) IsFromAttempt(instance topology.Instance) bool {
 	from := in.MarksOf(instance.Group).RolledFrom.Version
 	return topology.IsNewerTemplateVersion(instance.TemplateVersion, from) && instance.Template != in.ContentOf(instance.Group, from)
+}
+
+// isKeptInRollback reports whether a rollback must leave an instance alone. It undoes only what came after the last good template,
+// and in a group with drainAndTerminate: false only the template that has failed.
+func (in Cluster) isKeptInRollback(instance topology.Instance) bool {
+	group := instance.Owner()
+	halt := in.MarksOf(group).Halt
+	failedContent := cmp.Or(in.ContentOf(group, halt.Version), halt.Digest)
+	if instance.Template == failedContent {
+		return false
+	}
+
+	hasGoodContent := instance.Template == in.ContentOf(group, halt.LastGoodVersion)
+	awaitsEarlierRollout := topology.IsNewerTemplateVersion(halt.LastGoodVersion, instance.TemplateVersion) && !hasGoodContent
+	return in.Rolling[group].Held || awaitsEarlierRollout
+}
+
+func (in Cluster) listKeptInRollback(group topology.Ref) (ids []string) {
+	for _, instance := range in.InstancesOf(group) {
+		if in.isKeptInRollback(instance) {
+			ids = append(ids, instance.ID)
+		}
+	}
+	return ids
+}
+
+// HasUnfinishedRollout reports whether a group is rolling or halted, and not held. A held group keeps the mark of its rollout until
+// it has a new node, which may take weeks.
+func (in Cluster) HasUnfinishedRollout(group topology.Ref) bool {
+	return in.MarksOf(group).RolledFrom.IsSet() && len(in.Plan.Held[group]) == 0
 }

@@ -98,8 +98,8 @@ func (r *Remover) undoDrain(ctx context.Context, instance topology.Instance, nod
 	return r.cfg.Kubernetes.Uncordon(ctx, node)
 }
 
-// CleanUp resumes the launches that Quorate has suspended, and removes its taints and its protection of surges. It is for a command that ends before the
-// rollout does. As with kops, a node in the middle of its drain stays cordoned.
+// CleanUp resumes the launches that Quorate has suspended, and removes its taints and its protection of surges. It is for a command
+// that ends before the rollout does. As with kops, a node in the middle of its drain stays cordoned.
 func (r *Remover) CleanUp(ctx context.Context) error {
 	errs := []error{r.ResumeLaunches(ctx)}
 	if r.cfg.Kubernetes == nil {

@@ -174,16 +174,16 @@ func (w Worker) nextToTerminate() Decision {
 		}
 	}
 
-	// A surplus node stays until its pods run elsewhere, so that they can return to it. A rollout cannot wait like that, because a pod may need
-	// the node's successor.
+	// A surplus node stays until its pods run elsewhere, so that they can return to it. A rollout cannot wait like that, because a pod
+	// may need the node's successor.
 	if w.Surplus && w.EvictedPods.IsSet() {
 		return Decision{Wait: w.EvictedPods}
 	}
 	return Decision{Verb: Terminate}
 }
 
-// checkConnectionsAndVolumes returns what has yet to leave an empty node, or zero. Its cordon has told the controllers of Services to deregister it,
-// and Kubernetes detaches the volumes. Quorate only watches both, for a limited time.
+// checkConnectionsAndVolumes returns what has yet to leave an empty node, or zero. Its cordon has told the controllers of Services to
+// deregister it, and Kubernetes detaches the volumes. Quorate only watches both, for a limited time.
 func (w Worker) checkConnectionsAndVolumes() condition.Condition {
 	var waits []condition.Condition
 	waitUpTo := func(limit time.Duration, why string) {

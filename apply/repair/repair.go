@@ -36,7 +36,8 @@ func NextForWorkers(group input.WorkerGroup, paused bool) action.Remediation {
 }
 
 // ApplyGate turns the termination of a control-plane instance into a wait if the quorum gate is closed. It also does if another
-// instance is being terminated, which the observation does not show yet. It also keeps an operator from being told to terminate such a node.
+// instance is being terminated, which the observation does not show yet. It also keeps an operator from being told to terminate such a
+// node.
 func ApplyGate(status health.ControlPlane, remediation action.Remediation, isTerminatingAnother bool) action.Remediation {
 	if remediation.Verb != action.VerbTerminate {
 		remediation.Reason = quorum.WithSafeRemedy(status, remediation.Group, remediation.Reason)

@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 )
 
-// NextForControlPlane returns whether a control-plane group finishes, halts or rolls back now. An empty remediation leaves the group to repairs.
+// NextForControlPlane returns whether a control-plane group finishes, halts or rolls back now. An empty remediation leaves the group
+// to repairs.
 func NextForControlPlane(group input.ControlPlaneGroup) action.Remediation {
 	if group.Marks.IsHalted {
 		return rollBackControlPlane(group).For(group.Ref)

@@ -3,8 +3,12 @@ package rollout
 import (
 	"cmp"
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -113,5 +117,116 @@ func (c *comparison) findAddonProblems() {
 		if problem.Unknown || !addon.isApplied(c.in.Kubernetes.Addons[name]) {
 			c.addProblem(problem.IgnoreAs, problem)
 		}
+	}
+}
+
+// findTargetProblems records a problem for each new or relabeled worker that is not healthy in a load balancer which its group serves.
+// That halts the rollout. Without it, the worker gate would only keep the old nodes in service.
+func (c *comparison) findTargetProblems() {
+	for _, balancer := range c.workers.Balancers {
+		served := c.workers.ListServing(balancer, c.in.Limits.Owed)
+		if balancer.FollowsPods() {
+			continue // a node without one of its pods is never healthy
+		}
+
+		problem := Problem{IgnoreAs: availability.IgnoreAs(balancer.Balancer), Starting: true, Target: true}
+		for id, instance := range c.instances {
+			if !served[instance.Owner()] || balancer.Targets[id] == actual.TargetHealthy || !c.mustBeHealthyTarget(instance) {
+				continue
+			}
+
+			problem.Short = "instance " + id + " is not a healthy target of " + balancer.Name()
+			problem.Text = problem.Short
+			if err := cmp.Or(balancer.Err, c.in.Kubernetes.LocalServicesErr); err != nil {
+				problem.Short = "the target health of " + balancer.Name() + " cannot be judged"
+				problem.Text = problem.Short + ": " + err.Error()
+				problem.Unknown = true
+			}
+			c.addProblem(id, problem)
+		}
+	}
+}
+
+// mustBeHealthyTarget reports whether an instance is a worker that the rollout is trying: a new one, or one with new labels.
+func (c *comparison) mustBeHealthyTarget(instance topology.Instance) bool {
+	id := instance.ID
+	if instance.Role != topology.Worker || !c.isTouched(instance) || c.isIgnored(id) {
+		return false
+	}
+
+	// A user who has agreed that a workload loses its nodes is not asked again for its load balancer.
+	if c.in.StrandsWorkloads && c.in.Plan.Change(instance.Group).ChangesNodeLabels() {
+		return false
+	}
+	return c.record.needsValidation(c.view, id) || (instance.Relabel.IsPending() && !c.in.Dispositions[id].IsOld())
+}
+
+// hasBalancers reports whether a load balancer depends on the nodes of a group.
+func (v *view) hasBalancers(group topology.Ref) bool {
+	return slices.ContainsFunc(v.workers.Balancers, func(balancer availability.Balancer) bool {
+		return v.workers.ListServing(balancer, v.in.Limits.Owed)[group]
+	})
+}
+
+// Checks are the results of the health checks that quorate.yaml sets for a cluster's environment.
+type Checks struct {
+	// Bake is how long everything must stay healthy after the first node of a role has been replaced.
+	Bake    time.Duration
+	Results []CheckResult
+}
+
+// A CheckResult is what one check has returned.
+type CheckResult struct {
+	Name  string
+	State CheckState
+	// Message says why the check is failing or unknown.
+	Message string
+}
+
+func (c CheckResult) id() string { return checkPrefix + c.Name }
+
+// A CheckState says whether a check succeeds.
+type CheckState int
+
+// The states of a check. An unknown check blocks a rollout too.
+const (
+	CheckUnknown CheckState = iota
+	CheckPassing
+	CheckFailing
+)
+
+// bakeSubject is the value of quorate.dev/ignore-health that skips the bake time, [Checks.Bake]. It is needed because shortening
+// the bake time in quorate.yaml does not affect a change in progress.
+const bakeSubject = "bake"
+
+// findCheckProblems records a problem for each user check that is unknown or has started to fail.
+func (c *comparison) findCheckProblems() {
+	if !c.in.Mode.AppliesPlan() { // the checks were not evaluated, so each keeps its last result
+		for id, watch := range c.record.Watches {
+			if strings.HasPrefix(id, checkPrefix) {
+				c.addProblem(id, watch.Problem)
+			}
+		}
+		return
+	}
+
+	for _, check := range c.checks.Results {
+		if check.State == CheckPassing {
+			continue
+		}
+
+		text := "check " + check.Name + ": " + check.Message
+		failedBefore := c.record.Baseline.Failing[check.id()] > 0
+		if check.State == CheckFailing && failedBefore {
+			c.warnings = append(c.warnings, text)
+			continue
+		}
+
+		c.addProblem(check.id(), Problem{
+			Text:     text,
+			Short:    text,
+			IgnoreAs: check.id(),
+			Unknown:  check.State == CheckUnknown,
+		})
 	}
 }

@@ -111,3 +111,26 @@ func describeGate(in input.Cluster) (text string, refusal condition.Condition) {
 		return fmt.Sprintf("; cannot replace %s yet: %s", next.Zone, verdict.Reason), condition.Condition{}
 	}
 }
+
+// ListShortGroups returns a condition for each worker group with fewer instances in service than its desired minimum. It uses
+// the plan's observation, so a group whose minimum was just raised counts as short until the next reconcile.
+func ListShortGroups(in input.Cluster) []condition.Condition {
+	var short []condition.Condition
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if group.Role == topology.ControlPlane {
+			continue
+		}
+
+		// A surge that has yet to launch must not be left behind.
+		minimum := in.MinSize(group)
+		if in.CountSurge(group.Ref()) > 0 {
+			minimum = in.Facts.Desired[group.Ref()]
+		}
+
+		if count := in.CountInService(group.Ref()); count < minimum {
+			wait := condition.Of(condition.GroupShort, "group", group.Ref(), "count", count, "least", minimum)
+			short = append(short, wait.WithSubject(group.Ref()))
+		}
+	}
+	return short
+}

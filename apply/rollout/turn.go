@@ -3,6 +3,8 @@ package rollout
 import (
 	"slices"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
@@ -206,4 +208,116 @@ func checkEarlierWrites(in input.Cluster, change diff.Change) condition.Conditio
 
 func describeReadBack(group topology.Ref) condition.Condition {
 	return condition.Of(condition.LeftToNext, "why", group.String()+" has been given its new launch template")
+}
+
+// IsEmpty reports whether a group had no running or starting instance when the plan was made.
+func IsEmpty(in input.Cluster, group topology.Ref) bool {
+	return len(topology.ActiveInstances(group, in.Instances)) == 0
+}
+
+// classifyGroup says whether a group's current launch template is of any use to it.
+func classifyGroup(in input.Cluster, change diff.Change) input.GroupState {
+	group, _ := change.Have.(topology.AutoScalingGroup)
+	isControlPlane := group.Role == topology.ControlPlane
+	isEmpty := IsEmpty(in, change.Ref)
+	launchesNothing := in.Facts.Desired[change.Ref] == 0 || slices.Contains(group.SuspendedProcesses, "Launch")
+
+	switch {
+	case !change.ChangesTemplateVersion():
+		return input.Serving
+	case isControlPlane && isEmpty && launchesNothing:
+		return input.Idle
+	case isControlPlane && failsToStart(in, change.Ref):
+		return input.Failing
+	case isControlPlane:
+		return input.Serving
+	case in.DetailsOf(change.Ref).Launch.Failure != "", in.IsRevert(change.Ref), in.Validations[change.Ref].HasFailingTemplate:
+		return input.Failing
+	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
+		return input.Failing
+	case len(change.Old) == 0 && (!isEmpty || launchesNothing):
+		return input.Idle
+	}
+	return input.Serving
+}
+
+// failsToStart reports whether a control-plane group cannot launch an instance, or has one that attaches no etcd volume.
+func failsToStart(in input.Cluster, group topology.Ref) bool {
+	instances := topology.ActiveInstances(group, in.Instances)
+	if len(instances) == 0 {
+		return in.Groups[group].Launch.Failure != "" || in.Restarts
+	}
+
+	// With quorum, the gate lets such a node go in its turn.
+	if in.Health != nil && in.Health.HasHealthyMember() {
+		return false
+	}
+	return !slices.ContainsFunc(instances, func(instance topology.Instance) bool {
+		return in.HasEtcdVolume(instance) || in.At.Sub(instance.Launched) < actual.VolumeMoveLimit
+	})
+}
+
+// rollsAPIServers reports whether the plan replaces a control-plane node or an API server.
+func rollsAPIServers(in input.Cluster) bool {
+	return slices.ContainsFunc(in.Plan.Changes, func(change diff.Change) bool {
+		group, _ := change.Want.(topology.AutoScalingGroup)
+		return group.Role.ServesAPI() && change.Effect == diff.Roll
+	})
+}
+
+// AddCapacity returns the part of a group's change that never waits for its turn: a larger size, and more load balancers. step is
+// as for [DecideTurn].
+func AddCapacity(in Input, step order.Step) action.Decision {
+	change := step.Change
+	have, exists := change.Have.(topology.AutoScalingGroup)
+	if !exists || !step.MayRunEarly || !in.Mode.AppliesPlan() {
+		return action.Decision{}
+	}
+
+	// The group was scaled to zero on purpose. A new instance would attach the old volumes.
+	if in.Plan.ReplacesMembersOf(change.Ref) {
+		return action.Decision{}
+	}
+
+	// The first instance after a restart is to have the new template.
+	isEmpty := IsEmpty(in.Cluster, change.Ref)
+	if isEmpty && in.Restarts && in.MaySwitchEarly(change.Ref, input.Idle) {
+		return action.Decision{}
+	}
+
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	next := disruption.AddCapacity(have, want, isEmpty)
+	if !mayChangeTypesEarly(in, change) {
+		next.Mixed = have.Mixed
+	}
+	if len(step.Prerequisites) == 0 {
+		next = disruption.AttachBalancers(next, want)
+	}
+	if in.Blocked.IsSet() && want.Role != topology.ControlPlane {
+		next = withNonDisruptiveSettings(next, want, change)
+	}
+	return updateSettings(change.Partial(next))
+}
+
+// mayChangeTypesEarly reports whether an empty group may get its mixed instances policy ahead of its turn. A policy that comes with
+// a new template waits until the rollback point is saved, unless the old one launches nothing anyway.
+func mayChangeTypesEarly(in Input, change diff.Change) bool {
+	if in.HaltOf(change.Ref).IsSet() {
+		return false // that would undo the rollback
+	}
+	return !change.ChangesTemplateVersion() || in.Groups[change.Ref].Launch.Failure != ""
+}
+
+// withNonDisruptiveSettings returns next with the desired settings that replace no instance. They are applied early because
+// the group's turn may never come while a failed rollout blocks all others.
+func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, change diff.Change) topology.AutoScalingGroup {
+	next.Min = want.Min
+	next.Metrics = want.Metrics
+	next.ProtectFromScaleIn = want.ProtectFromScaleIn
+
+	if !change.Has(diff.SurplusField) {
+		next.Max = want.Max
+		next.SuspendedProcesses = want.SuspendedProcesses
+	}
+	return next
 }

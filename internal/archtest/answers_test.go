@@ -36,7 +36,7 @@ var answers = []struct {
 		question: "how much of its time has a template used?",
 		ask:      "groupstatus.BootCanary.ReadySince",
 		name:     "Excused",
-		files:    []string{"internal/groupstatus/trial.go"},
+		files:    []string{"internal/groupstatus/bootcanary.go"},
 	},
 	{
 		question: "which pods does a drain answer for?",
@@ -48,7 +48,7 @@ var answers = []struct {
 		question: "may it act during a restore?",
 		ask:      "input.Cluster.Admit",
 		name:     "RestoreStep",
-		files:    []string{"apply/executor.go", "apply/input/obstacles.go", "apply/rollout/turn.go"},
+		files:    []string{"apply/executor.go", "apply/input/blockers.go", "apply/rollout/turn.go"},
 	},
 	{
 		question: "does the node work?",
@@ -94,7 +94,7 @@ var answers = []struct {
 		ask:      "groupstatus.Marks.RolledFrom",
 		name:     "TagRolledFrom",
 		files: []string{
-			"apply/repair/repair.go", "apply/rollout/wayback.go", "apply/template.go",
+			"apply/repair/repair.go", "apply/rollout/rollbackpoint.go", "apply/template.go",
 			"internal/groupstatus/marks.go", "internal/groupstatus/tags.go",
 		},
 	},
@@ -114,13 +114,13 @@ var answers = []struct {
 		question: "has it failed?",
 		ask:      "rollout.assessSubject",
 		name:     "ReadySince",
-		files:    []string{"apply/input/groups.go", "apply/rollout/halt.go", "apply/rollout/subject.go"},
+		files:    []string{"apply/input/groups.go", "apply/rollout/halt.go", "apply/rollout/validation.go"},
 	},
 	{
 		question: "is the group short?",
 		ask:      "rollout.ListShortGroups",
 		name:     "CountInService",
-		files:    []string{"actual/groupdetails.go", "apply/input/workergroup.go", "apply/rollout/shortgroup.go"},
+		files:    []string{"actual/groupdetails.go", "apply/input/workergroup.go", "apply/rollout/progress.go"},
 	},
 	{
 		question: "is it the same change?",

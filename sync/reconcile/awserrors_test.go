@@ -19,17 +19,17 @@ import (
 // toleratedFailures are the calls whose failure need not show in the status, each with its reason. A key is a regular expression
 // for [tracedCall.String].
 var toleratedFailures = map[string]string{
-	`preflight\.`:                      "a prediction is not proof, so the failure is only a warning in the plan",
-	`\.CheckImage`:                     "this extra check must never keep a failed instance from being replaced",
-	`\.StatusCheck`:                    "it is one of several health checks of a node, and counts as unknown",
-	`\.pollPause`:                      "the poll only wakes the cluster, whose reconcile reads the pause itself",
-	`\.readPause`:                      "the result matters only to a step that is about to start a disruption",
-	`\.reviewStoppedWork`:              "it only adds warnings to the plan, and applying reads the same record again",
-	`\.save < .*(Evaluate|RecordDone)`: "the next reconcile saves the drift history",
-	`\.RecordDrain < \S+\.drainNode`:   "a control-plane node that is out of service must finish its drain",
-	`\.WorkerBalancers < actual\.`:     "it shows as soon as a worker would leave, because the gate reads them again",
-	`returnToService < \S+\.runActions`:  "it follows a refused call, which the status shows, and the next reconcile tries again",
-	`Update < \S+\.saveRecords`:        "it shows as soon as a node would be replaced without the saved baseline",
+	`preflight\.`:                       "a prediction is not proof, so the failure is only a warning in the plan",
+	`\.CheckImage`:                      "this extra check must never keep a failed instance from being replaced",
+	`\.StatusCheck`:                     "it is one of several health checks of a node, and counts as unknown",
+	`\.pollPause`:                       "the poll only wakes the cluster, whose reconcile reads the pause itself",
+	`\.readPause`:                       "the result matters only to a step that is about to start a disruption",
+	`\.reviewStoppedWork`:               "it only adds warnings to the plan, and applying reads the same record again",
+	`\.save < .*(Evaluate|RecordDone)`:  "the next reconcile saves the drift history",
+	`\.RecordDrain < \S+\.drainNode`:    "a control-plane node that is out of service must finish its drain",
+	`\.WorkerBalancers < actual\.`:      "it shows as soon as a worker would leave, because the gate reads them again",
+	`returnToService < \S+\.runActions`: "it follows a refused call, which the status shows, and the next reconcile tries again",
+	`Update < \S+\.saveRecords`:         "it shows as soon as a node would be replaced without the saved baseline",
 }
 
 const (

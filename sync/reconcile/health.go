@@ -1,8 +1,14 @@
 package reconcile
 
 import (
+	"context"
 	"errors"
+	"maps"
 	"slices"
+	"sync"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
@@ -14,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/records"
 )
 
 // healthFacts caches a cluster's latest health report, and the data that a probe, a health check between reconciles, needs to
@@ -141,4 +148,88 @@ func plannedDowntime(result Result) condition.Condition {
 		return condition.Of(condition.ClusterStops)
 	}
 	return condition.Condition{}
+}
+
+// withStoredDamage returns the facts with what the record knows of evicted workloads, and of instances that never joined. stored is
+// zero if the record is lost or cannot be read. That repairs nothing, so what this process remembers still counts then.
+func (f healthFacts) withStoredDamage(stored records.Rollout) healthFacts {
+	if stored.Baseline.Observed || len(stored.Workloads) > 0 {
+		f.settings.Unrecovered = stored.Workloads.Damage()
+	}
+
+	// Probes count failed joins too, and store nothing. So the record is only where a process begins.
+	f.storedJoins = stored.FailedJoins
+	if f.report.FailedJoins == nil {
+		f.report.FailedJoins = stored.FailedJoins
+	}
+	return f
+}
+
+// saveFailedJoins stores the failed joins of the health report for the next process, and for quorate check. A failure is only
+// logged, and the next reconcile tries again.
+func (run reconcileRun) saveFailedJoins(ctx context.Context, mode input.Mode, facts healthFacts) {
+	failed := facts.report.FailedJoins
+	if mode == input.ModePlanOnly || cmp.Equal(failed, facts.storedJoins, cmpopts.EquateEmpty()) {
+		return
+	}
+
+	if err := run.planner.Store.SaveFailedJoins(ctx, run.Cluster, failed); err != nil {
+		run.cfg.Log.Warn("a restart may forget which instances did not join", "cluster", run.Cluster.Name, "error", err)
+	}
+}
+
+// healthCache stores health facts by cluster name and location, so that a commit with a mistyped region does not overwrite them.
+type healthCache struct {
+	mu    sync.Mutex
+	facts map[healthKey]healthFacts
+}
+
+type healthKey struct{ name, region, configBase string }
+
+func keyOf(c desired.Cluster) healthKey {
+	return healthKey{name: c.Name, region: c.Region, configBase: c.ConfigBase}
+}
+
+func (h *healthCache) get(c desired.Cluster) healthFacts {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.facts[keyOf(c)]
+}
+
+// put stores the facts of a reconcile.
+func (h *healthCache) put(c desired.Cluster, facts healthFacts) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.facts[keyOf(c)] = facts
+}
+
+// putProbed stores the facts from a probe, unless a reconcile has stored newer ones since the probe read before. It returns the
+// report that is now cached.
+func (h *healthCache) putProbed(c desired.Cluster, before, facts healthFacts) health.Report {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	key := keyOf(c)
+	if h.facts[key].report.ObservedAt.Equal(before.report.ObservedAt) {
+		h.facts[key] = facts
+	}
+	return h.facts[key].report
+}
+
+// forget drops the facts of a cluster at all its locations.
+func (h *healthCache) forget(cluster string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.facts, func(key healthKey, _ healthFacts) bool { return key.name == cluster })
+}
+
+// Forget drops the cached health of a cluster that is no longer managed.
+func (r *Reconciler) Forget(cluster string) { r.health.forget(cluster) }
+
+// rememberHealth caches the facts of a reconcile that has ended.
+func (r *Reconciler) rememberHealth(cluster desired.Cluster, result Result, facts healthFacts) {
+	if result.Status.Applied {
+		facts.settings.Intent.Changing = false
+	}
+	r.health.put(cluster, facts)
 }

@@ -165,7 +165,7 @@ var rolloutPromises = []promise{
 		name:  "only Quorate chooses which instance ends",
 		rule:  "scale-in",
 		needs: `with=fixed-size.*kops=update`,
-		edits: []edit{runAfter("apply/rollout/surge.go", "group topology.Ref) action.Decision {", "return action.Decision{}")},
+		edits: []edit{runAfter("apply/rollout/workers.go", "group topology.Ref) action.Decision {", "return action.Decision{}")},
 	},
 	{
 		name:  "the surge is protected from the autoscaler",
@@ -203,7 +203,7 @@ var rolloutPromises = []promise{
 		name:  "no kubelet is newer than an API server",
 		rule:  "skew",
 		needs: `upgrade.*(hold=(cp|all)|no-|demand)|(hold=(cp|all)|no-|bad-|recycled|rare-).*upgrade`,
-		edits: []edit{runAfter("apply/input/skew.go", "func isOlderVersion(version, than string) bool {", "return false")},
+		edits: []edit{runAfter("apply/input/blockers.go", "func isOlderVersion(version, than string) bool {", "return false")},
 	},
 	{
 		name:  "a workload that does not recover stops the drains",
@@ -250,14 +250,14 @@ var backstopPromises = []promise{
 		needs: `autoscaler.*no-boot=(nodes|workers)`,
 		edits: []edit{
 			runAfter("apply/backstop/replacements.go", "IsCanaryLost(in input.Cluster, group topology.Ref) bool {", "return false"),
-			runAfter("internal/groupstatus/trial.go", "advance(seen Observation, now time.Time) BootCanary {", "return BootCanary{}"),
+			runAfter("internal/groupstatus/bootcanary.go", "advance(seen Observation, now time.Time) BootCanary {", "return BootCanary{}"),
 		},
 	},
 	{
 		name:  "the time limit belongs to the template",
 		rule:  "halt",
 		needs: `recycled`,
-		edits: []edit{runAfter("internal/groupstatus/trial.go", "ReadySince(launched time.Time) time.Time {", "return launched")},
+		edits: []edit{runAfter("internal/groupstatus/bootcanary.go", "ReadySince(launched time.Time) time.Time {", "return launched")},
 	},
 	{
 		name:  "progress has a deadline",
@@ -269,14 +269,14 @@ var backstopPromises = []promise{
 		name:  "a rollback restores the instance types",
 		rule:  "rollback",
 		needs: `(no-boot|recycled|bad-cni)=spot`,
-		edits: []edit{runAfter("apply/rollout/wayback.go", "listRestorableFields(change diff.Change) []string {", "return nil")},
+		edits: []edit{runAfter("apply/rollout/rollbackpoint.go", "listRestorableFields(change diff.Change) []string {", "return nil")},
 	},
 	{
 		name:  "an upgrade is not rolled back",
 		rule:  "no-downgrade",
 		needs: `upgrade.*bad-cni=cp`,
 		edits: []edit{
-			runAfter("apply/rollout/wayback.go", "func isIrreversible(in Input, group topology.AutoScalingGroup) bool {", "return false"),
+			runAfter("apply/rollout/rollbackpoint.go", "func isIrreversible(in Input, group topology.AutoScalingGroup) bool {", "return false"),
 		},
 	},
 	{
@@ -386,7 +386,7 @@ var healthPromises = []promise{
 		rule:  "advice",
 		needs: `outage|dead-member|cut-off`,
 		edits: []edit{
-			runAfter("apply/quorum/advice.go", "func explainWhyNeeded(status health.ControlPlane, node health.Node) string {", "return \"\""),
+			runAfter("apply/quorum/remedy.go", "func explainWhyNeeded(status health.ControlPlane, node health.Node) string {", "return \"\""),
 		},
 	},
 	{
@@ -542,6 +542,6 @@ var labelPromises = []promise{
 		name:  "a pod that crashes under a new label is notified",
 		rule:  "notify-label",
 		needs: `bad-label`,
-		edits: []edit{runAfter("apply/rollout/relabelhealth.go", "func (c *comparison) findLabelProblems() {", "return")},
+		edits: []edit{runAfter("apply/rollout/relabel.go", "func (c *comparison) findLabelProblems() {", "return")},
 	},
 }

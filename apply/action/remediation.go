@@ -38,7 +38,7 @@ const (
 	VerbClearMarks Verb = "clear marks"
 )
 
-// A Remediation is the next action to repair, halt or roll back one group. The zero value means that there is nothing to do or report.
+// A Remediation is the decision to repair, halt or roll back one group. The zero value means that there is nothing to do or report.
 type Remediation struct {
 	Verb  Verb
 	Group topology.Ref

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-func TestOnlyDependentStepsAreSetAside(t *testing.T) {
+func TestOnlyDependentStepsAreSkipped(t *testing.T) {
 	queue := topology.Queue{Name: "events"}
 	oldKey := topology.KeyPair{Name: "old"}
 

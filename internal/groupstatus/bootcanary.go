@@ -54,7 +54,8 @@ func (t BootCanary) ReadySince(launched time.Time) time.Time {
 	return t.Start
 }
 
-// isLaunchedIn reports whether the group launches the change that the canary is for. A rollback is another change, even if only its labels differ.
+// isLaunchedIn reports whether the group launches the change that the canary is for. A rollback is another change, even if only its
+// labels differ.
 func (t BootCanary) isLaunchedIn(seen Observation) bool {
 	if t.WrittenAt.IsZero() {
 		return false
