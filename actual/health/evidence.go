@@ -45,7 +45,7 @@ type evidence struct {
 	Settings
 }
 
-// Settings are what an observation is assessed by.
+// Settings are what an observation is compared with.
 type Settings struct {
 	// Rolling says how long a new instance of each group may take to become ready. It may be nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
@@ -100,7 +100,7 @@ type nodeEvidence struct {
 	UnresponsiveInEtcd string
 }
 
-// collectEvidence reduces an observation to the facts that [assess] assesses.
+// collectEvidence reduces an observation to the facts that [assess] needs.
 func collectEvidence(seen actual.Observation, settings Settings) evidence {
 	kubernetes := seen.Kubernetes
 	collected := evidence{

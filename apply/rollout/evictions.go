@@ -114,7 +114,7 @@ func (e *Evictions) needsReplacementNode(pod kube.Pod, instance topology.Instanc
 		return false
 	}
 
-	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to assess by.
+	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to go by.
 	hasNewNode := false
 	for _, other := range topology.ActiveInstances(group.Ref, e.in.Instances) {
 		node := e.node(other.ID)

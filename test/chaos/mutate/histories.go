@@ -59,13 +59,13 @@ var quorumPromises = []promise{
 		name:  "a fresh snapshot comes first",
 		rule:  "snapshot",
 		needs: rollsControlPlane,
-		edits: []edit{runAfter("apply/node/next.go", "func (r Replacement) Next() Move {", "r.Backups = nil")},
+		edits: []edit{runAfter("apply/node/next.go", "func (r Replacement) Next() Decision {", "r.Backups = nil")},
 	},
 	{
 		name:  "leadership moves first",
 		rule:  "leader",
 		needs: rollsControlPlane,
-		edits: []edit{runAfter("apply/node/next.go", "nextToTerminate() Move {", "r.TransferAttempted, r.HostsLeader = true, false")},
+		edits: []edit{runAfter("apply/node/next.go", "nextToTerminate() Decision {", "r.TransferAttempted, r.HostsLeader = true, false")},
 	},
 	{
 		name:  "a node leaves its load balancer first",
