@@ -31,7 +31,7 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 		}
 		report.Repairs = append(report.Repairs, e.releasePins(ctx)...)
 	}
-	return report.withHold(e.in)
+	return report.withBlocker(e.in)
 }
 
 // saveRecords saves the baseline before anything changes. If that fails, the state and the end of the reconcile report it.
@@ -39,7 +39,7 @@ func (e *executor) saveRecords(ctx context.Context) {
 	// After a crash, a record without the halt would let a lost attempt continue, and no record would make a new attempt look lost.
 	isUntracked := !e.in.Rollout.IsTracking() && e.in.Mode == input.ModeApply && !e.in.Plan.Empty()
 	if isUntracked || e.in.Halt().IsSet() {
-		_ = e.backstops.update(ctx, func(*ledgerRecord) {})
+		_ = e.status.update(ctx, func(*statusRecorder) {})
 	}
 	_ = e.recorder.Update(ctx, func(*rollout.State) {})
 }
@@ -106,8 +106,8 @@ func (in Input) NeedsRollout() bool {
 	return in.Kubernetes.Nodes.HasAccess || !in.HasControlPlane()
 }
 
-// withHold adds to the report why the plan was not applied.
-func (r Report) withHold(in Input) Report {
+// withBlocker adds to the report why the plan was not applied.
+func (r Report) withBlocker(in Input) Report {
 	if in.HasUsablePlan() {
 		if !in.Proposed.Plan.Empty() && !in.Restore.InProgress() {
 			r.Paused = in.Paused

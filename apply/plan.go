@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
@@ -46,11 +47,11 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 	}
 
 	turn := ask(p.recorder, func(s *rollout.State) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, s, step) })
-	err := p.takeTurn(ctx, step, turn, out)
+	err := p.applyStep(ctx, step, turn, out)
 	if err == nil {
 		return nil
 	}
-	if p.wasUpdated(step.Change.Ref) {
+	if _, wasUpdated := p.updated.Load(step.Change.Ref); wasUpdated {
 		return err // its new sizes are written already
 	}
 
@@ -70,7 +71,7 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 
 // reportTemplate returns the result for a launch template that the step of its group writes.
 func (p *planRun) reportTemplate(step order.Step, out *Outcome) error {
-	if p.wasUpdated(step.Change.Ref) {
+	if _, wasUpdated := p.updated.Load(step.Change.Ref); wasUpdated {
 		out.Acted = true
 		return nil
 	}
@@ -94,8 +95,8 @@ func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool,
 	return true, nil
 }
 
-// takeTurn gives a step to the operation that decides it.
-func (p *planRun) takeTurn(ctx context.Context, step order.Step, turn rollout.Turn, out *Outcome) error {
+// applyStep gives a step to the operation that decides it.
+func (p *planRun) applyStep(ctx context.Context, step order.Step, turn rollout.Turn, out *Outcome) error {
 	change := step.Change
 	switch {
 	case turn.Scope == rollout.ScopeNone:
@@ -145,7 +146,7 @@ func (p *planRun) replaceControlPlaneNode(ctx context.Context, current health.Co
 	out.Verdict = result.Verdict
 	out.Acted = result.Acted
 
-	if cause := rollout.AwaitEmptyGroups(p.in.Cluster); cause.IsSet() && condition.IsWait(err) && !result.Acted {
+	if cause := rollout.CheckEmptyGroups(p.in.Cluster); cause.IsSet() && condition.IsWait(err) && !result.Acted {
 		return condition.Wait(cause)
 	}
 	return err
@@ -217,4 +218,18 @@ func (p *planRun) prepareEtcdChange(ctx context.Context, out *Outcome) (err erro
 		}
 	}
 	return p.execute(ctx, "rollout", rollout.BeforeEtcdChange(p.in.Cluster, existing), out)
+}
+
+// once gives all steps the result of the first call.
+type once struct {
+	first sync.Once
+	err   error
+}
+
+func (o *once) Do(f func() error) error {
+	o.first.Do(func() {
+		defer condition.Recover(&o.err)
+		o.err = f()
+	})
+	return o.err
 }

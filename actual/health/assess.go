@@ -26,9 +26,9 @@ func newAssessment(observed evidence, previous Report) *assessment {
 		observed.Routes = previous.routes
 	}
 
-	isPreviousStored := previous.sightings == nil
+	isPreviousStored := previous.history == nil
 	if isPreviousStored {
-		previous.sightings = indexSightings(previous.Findings, previous.Pending)
+		previous.history = indexHistory(previous.Findings, previous.Pending)
 	}
 
 	return &assessment{
@@ -175,7 +175,7 @@ func (a *assessment) buildReport() Report {
 	if a.Intent.Irreversible {
 		report.Findings = condition.WithoutReverts(report.Findings)
 	}
-	report.sightings = a.recordSightings(findings)
+	report.history = a.recordHistory(findings)
 
 	if !a.NoEtcdAccess {
 		for _, etcd := range a.Etcd {
@@ -189,7 +189,8 @@ func (a *assessment) buildReport() Report {
 
 	report.Starting = !report.IsSteady() && a.isStarting()
 	if report.State != Healthy {
-		report.Expected = report.Starting || a.isReplacingOnlyNode() || a.neverHadAccess(report)
+		neverHadAccess := report.OnlyLacksAccess() && !report.hadAccess // credentials that were revoked do raise an alert
+		report.Expected = report.Starting || a.isReplacingOnlyNode() || neverHadAccess
 	}
 	return report
 }
@@ -230,10 +231,6 @@ func (a *assessment) isStarting() bool {
 	}
 	return true
 }
-
-// neverHadAccess reports whether the only problem is that Quorate was never given credentials. It returns false if credentials
-// used to work and were revoked.
-func (a *assessment) neverHadAccess(r Report) bool { return r.OnlyLacksAccess() && !r.hadAccess }
 
 // hasNewNodes reports whether a node without a known instance is not ready or has a failing system pod. The other checks skip
 // such nodes, whose instances were launched after AWS was observed.

@@ -52,8 +52,8 @@ type Report struct {
 	// FailedJoins is to be stored, and given back in the previous report after a restart. It is nil until the nodes were read.
 	FailedJoins FailedJoinsByGroup `json:"-"`
 
-	// sightings has the findings as they were before they were summed up.
-	sightings sightings
+	// history has the findings as they were before they were summed up.
+	history history
 	// hadAccess is set once the cluster has been observed with credentials for both etcd and Kubernetes.
 	hadAccess bool
 	// readyInstances has the IDs of the recently launched instances that have been ready at some point, and so are no longer
@@ -173,3 +173,40 @@ func (r Report) Expire(now time.Time, maxAge time.Duration) Report {
 	stale := condition.Of(condition.HealthStale, "age", age.Truncate(time.Second))
 	return Unobserved(stale.WithSince(r.ObservedAt), r.ObservedAt)
 }
+
+// A Verdict answers the question of quorate check: does the cluster work, with everything that it should have? Its values complete
+// the sentence "The cluster is …".
+type Verdict string
+
+// The verdicts.
+const (
+	VerdictHealthy Verdict = "healthy"
+	// VerdictStopped means that the cluster is scaled to zero, as its manifests ask.
+	VerdictStopped Verdict = "stopped"
+	// VerdictNotReady means that nothing is wrong, but nodes or pods are still starting or being replaced.
+	VerdictNotReady Verdict = "not ready"
+	VerdictDegraded Verdict = "degraded"
+	VerdictDown     Verdict = "down"
+	VerdictUnknown  Verdict = "not known to be healthy"
+)
+
+// Verdict sums the report up. Unlike [Report.NeedsAttention], it does not excuse a cluster that is being created, restored or
+// rolled: those who wait for a cluster need to know when that is over.
+func (r Report) Verdict() Verdict {
+	switch {
+	case r.IsSteady():
+		return VerdictHealthy
+	case r.State == Healthy:
+		return VerdictNotReady
+	case r.WorstFinding().Is(condition.ClusterStopped):
+		return VerdictStopped
+	case r.State == Degraded:
+		return VerdictDegraded
+	case r.State == Down:
+		return VerdictDown
+	}
+	return VerdictUnknown
+}
+
+// IsGood reports whether the cluster is as it should be: healthy, or stopped on purpose.
+func (v Verdict) IsGood() bool { return v == VerdictHealthy || v == VerdictStopped }

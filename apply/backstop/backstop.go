@@ -23,8 +23,10 @@ import (
 	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -84,9 +86,9 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		ref := group.Ref()
 		in.Limits.Groups[ref] = input.GroupLimits{
-			CanarySpent: r.IsCanarySpent(in, ref),
-			Capacity:    r.Capacities[ref],
-			NoRollback:  condition.First(limitRollback(in, group), r.Refusal.awaitRetry(in)),
+			CanaryLost: r.IsCanaryLost(in, ref),
+			Capacity:   r.Capacities[ref],
+			NoRollback: condition.First(limitRollback(in, group), r.Refusal.checkRetryDelay(in)),
 		}
 	}
 
@@ -94,7 +96,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 		in.Limits.Stopped[stop.Ref] = stop.Reason
 	}
 	if len(in.Limits.Stopped) > 0 {
-		in.Steps = order.SetAside(in.Steps, slices.Collect(maps.Keys(in.Limits.Stopped)))
+		in.Steps = order.SkipStopped(in.Steps, slices.Collect(maps.Keys(in.Limits.Stopped)))
 	}
 	return in
 }
@@ -120,7 +122,7 @@ func (r Record) ListStops(in input.Cluster) (stops []Stop) {
 		}
 
 		removesNodes := len(change.Old) > 0 || change.Member != nil
-		if wait := r.Refusal.awaitRetry(in); wait.IsSet() && removesNodes {
+		if wait := r.Refusal.checkRetryDelay(in); wait.IsSet() && removesNodes {
 			stops = append(stops, Stop{Ref: change.Ref, Reason: wait})
 		}
 	}
@@ -180,4 +182,37 @@ func setEntry[K comparable, V any](m *map[K]V, key K, value V) {
 		*m = map[K]V{}
 	}
 	(*m)[key] = value
+}
+
+// Input is what one reconcile has observed and planned.
+type Input struct {
+	input.Cluster
+
+	// RestorePhase is the phase of the etcd restore in progress, or empty.
+	RestorePhase string
+}
+
+// listUpToDate returns the active instances of a group that the plan keeps.
+func listUpToDate(in input.Cluster, group topology.Ref) []topology.Instance {
+	old := in.Proposed.Plan.Change(group).Old
+	return slices.DeleteFunc(topology.ActiveInstances(group, in.Instances), func(instance topology.Instance) bool {
+		return diff.ContainsInstance(old, instance)
+	})
+}
+
+// expectsProgress reports whether the reconcile may do the work that its status shows.
+func (in Input) expectsProgress() bool {
+	// Restores and repairs continue in a pause. With an empty plan, they are all that the status can show.
+	onlyRepairs := in.Mode == input.ModeFinishInFlight && in.HasUsablePlan() && in.Proposed.Plan.Empty()
+	return in.Mode.AppliesPlan() || in.RestorePhase != "" || onlyRepairs
+}
+
+// countWorking counts the validated, Ready nodes of the launch template that the group launches.
+func (in Input) countWorking(group topology.AutoScalingGroup) (count int) {
+	for _, member := range groupstatus.ListCandidates(in.ListMembers(group.Ref()), group.Template) {
+		if member.Readiness == groupstatus.Validated {
+			count++
+		}
+	}
+	return count
 }

@@ -20,7 +20,9 @@ const maxExtensions = 3
 
 // Progress records how far the work on a cluster has come. It is zero while there is none, or while it is paused or frozen.
 //
-// Progress means reaching a state that the work has not had before. Activity is not enough, because a loop has plenty of that.
+// Progress means reaching a state that the work has not had before. Say each new node of a group works for five minutes and then
+// fails, so that its working nodes go 2, 3, 2, 3. If each rise restarted the clock, the deadline would never come, and no operator
+// would be notified. Only the first 3 counts.
 type Progress struct {
 	// Since is when the work began, or last made progress.
 	Since time.Time `json:"since"`
@@ -90,7 +92,7 @@ func (r *Record) observeProgress(in Input) {
 	progress.recordMilestone("restore "+in.RestorePhase, in.At)
 	progress.recordMeasure("teardown", -len(in.Plan.Instances), in.At)
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		progress.observeGroup(in, group, in.Statuses[group.Ref()].Trial)
+		progress.observeGroup(in, group, in.Statuses[group.Ref()].BootCanary)
 	}
 	for _, pool := range topology.NodePoolsIn(in.Rolling) {
 		progress.observeRemovals(in, pool, pool.String())
@@ -140,19 +142,19 @@ func (p *Progress) startOverIfWorkIsNew(in Input) {
 }
 
 // observeGroup measures a group by its counts and not by its instances, so that an autoscaler cannot keep the clock from running.
-func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial groupstatus.Trial) {
+func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, canary groupstatus.BootCanary) {
 	ref := group.Ref()
 	name := group.Name + " " + diff.BootRevision(in.Have(), group)
 
 	p.observeRemovals(in, ref, name)
-	if !trial.Since.IsZero() && trial.SuspendedAt.IsZero() {
+	if !canary.Since.IsZero() && canary.SuspendedAt.IsZero() {
 		p.recordMilestone("launched "+name, in.At)
 	}
 
 	p.recordMeasure("labeled "+group.Name+" "+group.Template, countLabeled(in, ref), in.At)
 
 	awaitsTurn := in.Plan.Change(ref).Has("template") && !in.MarksOf(ref).RolledFrom.IsSet()
-	isAwaited := trial.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
+	isAwaited := canary.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
 	if isAwaited && !awaitsTurn {
 		p.recordMeasure("working "+name, in.countWorking(group), in.At)
 	}
@@ -305,4 +307,53 @@ func (p *Progress) restartClock(now time.Time) {
 	p.Since = now
 	p.Until = time.Time{}
 	p.Extensions = 0
+}
+
+// A Drain records how far the drain of one node has come.
+type Drain struct {
+	// Pods is the fewest pods that the node has had. After is how long the drain took to get there, in nanoseconds.
+	Pods  int           `json:"pods"`
+	After time.Duration `json:"after,omitempty"`
+}
+
+// observeDrains updates [Progress.Drains], and reports whether a pod has left a node that is being drained.
+func (p *Progress) observeDrains(in Input) (moved bool) {
+	if in.Kubernetes.Err != nil {
+		return false
+	}
+
+	pods := map[string]int{}
+	for _, pod := range in.Kubernetes.Pods {
+		if !pod.PerNode {
+			pods[pod.Node]++
+		}
+	}
+
+	previous := p.Drains
+	p.Drains = nil
+	for id, node := range in.Kubernetes.Nodes.ByInstance {
+		if node.Draining.IsZero() {
+			continue
+		}
+
+		drain, found := previous[id]
+		if !found {
+			drain.Pods = pods[node.Name]
+		}
+		if pods[node.Name] < drain.Pods {
+			drain = Drain{Pods: pods[node.Name], After: in.At.Sub(node.Draining)}
+			moved = true
+		}
+		setEntry(&p.Drains, id, drain)
+	}
+	return moved
+}
+
+// listDrainAdvances returns [input.Limits.DrainAdvanced].
+func (p Progress) listDrainAdvances() map[string]time.Duration {
+	advances := map[string]time.Duration{}
+	for id, drain := range p.Drains {
+		advances[id] = drain.After
+	}
+	return advances
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
@@ -107,6 +108,10 @@ func (r Replacement) hasReasonOf(old diff.OldInstance) bool {
 }
 
 // forbids reports whether replacing an instance would exceed the limit.
+//
+// Say a tool on each node annotates it with kops.k8s.io/needs-update. Every replacement is then outdated as soon as it has joined, and
+// a group of 3 would be drained for ever, each step being a success. Within a round, only the 3 originals may go for that reason. If
+// the tool is slower than a round, the group stops once 6 have gone.
 func (r Replacement) forbids(in input.Cluster, old diff.OldInstance) bool {
 	switch {
 	case !r.hasReasonOf(old):
@@ -214,13 +219,13 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 
 // limitRollback returns why a halted group's rollback may replace no more instances: it would replace one that it has launched.
 func limitRollback(in input.Cluster, group topology.AutoScalingGroup) condition.Condition {
-	trial := in.Statuses[group.Ref()].Trial
-	if trial.WrittenAt.IsZero() {
+	canary := in.Statuses[group.Ref()].BootCanary
+	if canary.WrittenAt.IsZero() {
 		return condition.Condition{}
 	}
 
 	launchedSince := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), in.Instances), func(instance topology.Instance) bool {
-		return instance.Launched.Before(trial.WrittenAt)
+		return instance.Launched.Before(canary.WrittenAt)
 	})
 	isRolledBack := func(instance topology.Instance) bool { return instance.Template == group.Template }
 	if len(launchedSince) == 0 || slices.ContainsFunc(launchedSince, isRolledBack) {
@@ -235,19 +240,57 @@ func limitRollback(in input.Cluster, group topology.AutoScalingGroup) condition.
 	).WithSince(repeat.Launched)
 }
 
-// SpendCanary records that a working node is taken out of a group that has no working new node. Save the record before the drain.
-func (r *Record) SpendCanary(in input.Cluster, group topology.Ref, instance string) {
+// RecordCanary records that a working node is taken out of a group that has no working new node. Save the record before the drain.
+func (r *Record) RecordCanary(in input.Cluster, group topology.Ref, instance string) {
 	replacement := r.Replacements[group]
 	replacement.Change = identifyChange(in, group)
 	replacement.Canary = instance
 	setEntry(&r.Replacements, group, replacement)
 }
 
-// IsCanarySpent reports whether a group has lost a working node, and no new node has worked since.
-func (r Record) IsCanarySpent(in input.Cluster, group topology.Ref) bool {
+// IsCanaryLost reports whether a group has lost a working node, and no new node has worked since.
+func (r Record) IsCanaryLost(in input.Cluster, group topology.Ref) bool {
 	canary := r.Replacements[group].Canary
 	stillRuns := slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
 		return instance.ID == canary && !instance.IsGone()
 	})
 	return canary != "" && !stillRuns
+}
+
+// SyncLimitTags returns the writes that bring [topology.TagLimits] of each group up to date with the record. It returns none in a
+// pause, when the operator may be working with kops.
+func (r Record) SyncLimitTags(in input.Cluster) (writes []action.Action) {
+	if in.Paused.Is(condition.Paused) || !in.HasUsablePlan() || in.Mode == input.ModeTeardown {
+		return nil
+	}
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		ref := group.Ref()
+		if in.Plan.Change(ref).Effect == diff.Delete {
+			continue
+		}
+
+		want := r.markLimits(in, ref)
+		have, isTagged := in.Facts.Marks[ref].Other[topology.TagLimits]
+		switch {
+		case want.IsSet() && want.String() != have:
+			writes = append(writes, action.Mark{Group: group.Name, Key: topology.TagLimits, Value: want})
+		case !want.IsSet() && isTagged:
+			writes = append(writes, action.Unmark{Group: group.Name, Keys: []string{topology.TagLimits}})
+		}
+	}
+	return writes
+}
+
+// markLimits returns the value of a group's tag. It is zero for a group at rest, because kops would show the tag as a change.
+func (r Record) markLimits(in input.Cluster, group topology.Ref) groupstatus.Round {
+	if !in.Statuses[group].LostAt.IsZero() {
+		return in.MarksOf(group).Round // it is all that is left of the attempt
+	}
+
+	replacement := r.Replacements[group]
+	if !replacement.Ended.IsZero() && !in.Limits.Stopped[group].IsSet() {
+		return groupstatus.Round{}
+	}
+	return groupstatus.Round{At: replacement.Began}
 }

@@ -6,6 +6,7 @@ package etcd
 
 import (
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/disruption"
@@ -48,16 +49,12 @@ type Progress struct {
 	// HadAlarm is set if the cluster had the alarm NOSPACE before the first task.
 	HadAlarm bool
 	Tried    []Task
-	// Obstacle is why the last task was not done.
-	Obstacle condition.Condition
+	// Blocker is why the last task was not done.
+	Blocker condition.Condition
 }
 
 func (p Progress) hasTried(operation string) bool {
 	return slices.ContainsFunc(p.Tried, func(t Task) bool { return t.Operation == operation })
-}
-
-func (p Progress) hasTriedToDefragment(member string) bool {
-	return slices.ContainsFunc(p.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == member })
 }
 
 // Next returns the next task that frees space in an etcd cluster.
@@ -65,8 +62,8 @@ func Next(in Input, etcd string, done Progress) Task {
 	if done.HadAlarm {
 		return repairNoSpace(in, etcd, done)
 	}
-	if done.Obstacle.IsSet() {
-		return Task{Reason: done.Obstacle}
+	if done.Blocker.IsSet() {
+		return Task{Reason: done.Blocker}
 	}
 
 	report := in.Current.EtcdReport(etcd)
@@ -91,7 +88,8 @@ func defragmentNext(
 	gate func(etcd, member string) condition.Condition,
 ) Task {
 	member := nextToDefragment(report, func(name string) bool {
-		return isDue(report.Sizes[name]) && !done.hasTriedToDefragment(name)
+		wasTried := slices.ContainsFunc(done.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == name })
+		return isDue(report.Sizes[name]) && !wasTried
 	})
 	if member == "" {
 		return Task{}
@@ -133,8 +131,8 @@ func nextToDefragment(report etcdstatus.Report, isDue func(member string) bool) 
 // no rollout may be in progress, all nodes must be ready, and every etcd cluster must keep its quorum without the member's node.
 func (in Input) mayDefragment(etcd, member string) condition.Condition {
 	current := in.Current
-	if in.Policy.Hold.IsSet() {
-		return in.Policy.Hold
+	if in.Policy.Blocker.IsSet() {
+		return in.Policy.Blocker
 	}
 
 	for group := range in.Facts.Marks {
@@ -150,4 +148,39 @@ func (in Input) mayDefragment(etcd, member string) condition.Condition {
 		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
 	}
 	return condition.Condition{}
+}
+
+// Maintenance is what one run did to free space in etcd.
+type Maintenance struct {
+	Actions []MaintenanceAction
+	// Postponed is why a routine defragmentation that is due was not done.
+	Postponed condition.Condition
+}
+
+// A MaintenanceAction is one compaction, defragmentation or disarming of an alarm.
+type MaintenanceAction struct {
+	// Operation is one of [MaintenanceOperations]. Member is only set for a defragmentation.
+	Operation, Etcd, Member string
+	// Reason says what was done, or why it failed.
+	Reason condition.Condition
+	Failed bool
+	Began  time.Time
+	Took   time.Duration
+}
+
+// MaintenanceOperations are the values of [MaintenanceAction.Operation].
+var MaintenanceOperations = []string{Compact, Defragment, Disarm}
+
+// Compacted reports whether this run compacted the etcd cluster.
+func (m Maintenance) Compacted(etcd string) bool {
+	return slices.ContainsFunc(m.Actions, func(done MaintenanceAction) bool {
+		return done.Operation == Compact && done.Etcd == etcd && !done.Failed
+	})
+}
+
+// Unfinished reports whether a round of defragmentation has begun, and stopped before its last member.
+func (m Maintenance) Unfinished() bool {
+	return m.Postponed.IsSet() && slices.ContainsFunc(m.Actions, func(done MaintenanceAction) bool {
+		return done.Operation == Defragment && !done.Failed
+	})
 }

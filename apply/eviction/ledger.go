@@ -185,6 +185,9 @@ func (l *Ledger) RecordRemoval(id string, ready int) {
 
 // CountToRecover returns how many ready pods a workload must get back if it is evicted now: those that it has, and those that
 // earlier drains owe it. Pods that only found room on the extra nodes of the rollout do not count.
+//
+// Say a Deployment wants 10 pods, of which only 8 fitted before the rollout. The surge makes room for all 10, and takes it away again
+// at the end. If the drains owed it 10, the rollout would then halt for 2 pods that were pending before it began.
 func (l *Ledger) CountToRecover(id string, owed int) int {
 	ready := len(l.Workloads[id].Ready) + owed
 	if before := l.entries[id].Baseline; before != nil {
@@ -244,9 +247,9 @@ type Wait struct {
 	Limit time.Duration
 }
 
-// Settle closes the entries of the workloads that have recovered, and records the damage of the others. The time limit of that does
+// CloseRecovered closes the entries of the workloads that have recovered, and records the damage of the others. The time limit of that does
 // not begin again with a commit or a retry: those give a rollout another chance, and give the workload no pod.
-func (l *Ledger) Settle(waitFor func(id string) Wait) {
+func (l *Ledger) CloseRecovered(waitFor func(id string) Wait) {
 	draining := l.WorkloadsOn(func(node kube.Node) bool { return !node.Draining.IsZero() })
 
 	for id, entry := range l.entries {

@@ -13,8 +13,8 @@ type Request struct {
 	Node string
 	// IsRemoval is set for a scale-down or a rollback.
 	IsRemoval bool
-	// AwaitsFix reports whether this drain is part of a fix that has yet to reach a node. It does not wait for the pods that fail there.
-	AwaitsFix func(Node) bool
+	// IsYetToFix reports whether this drain is part of a fix that has yet to reach a node. It does not wait for the pods that fail there.
+	IsYetToFix func(Node) bool
 	// CannotWait reports whether the successors of a pod need room that only the end of this drain can bring.
 	CannotWait func(kube.Pod) bool
 }
@@ -96,6 +96,10 @@ const wavesPerWorkload = 4
 
 // exceedsWave reports whether evicting a pod would leave its workload short of more than one wave of pods. A wave is what one node had
 // or a quarter of the replicas, whichever is more.
+//
+// Say a Deployment without a disruption budget has 12 replicas on 12 nodes, and the pace drains 6 nodes at once. If its pods crash on
+// the new nodes, half of it would be gone before the first failure shows. In waves of 3, the other 9 keep running until successors are
+// ready.
 func (l *Ledger) exceedsWave(pod kube.Pod, drain Request) bool {
 	id := pod.Workload
 	if l.isIgnored(id) {
@@ -115,7 +119,7 @@ func (l *Ledger) exceedsWave(pod kube.Pod, drain Request) bool {
 
 	missing := min(needed-staying, l.countOwed(id, before)+leaving)
 	for _, failing := range pods.Failing {
-		if drain.AwaitsFix(l.Nodes[failing.Node]) {
+		if drain.IsYetToFix(l.Nodes[failing.Node]) {
 			missing--
 		}
 	}

@@ -14,7 +14,10 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -53,7 +56,7 @@ type Result struct {
 	Verdict *quorum.Verdict
 	// Acted reports that something was changed.
 	Acted bool
-	// Terminated reports that the last move has succeeded.
+	// Terminated reports that the last action has succeeded.
 	Terminated bool
 }
 
@@ -69,11 +72,11 @@ func (c ControlPlane) Replace(ctx context.Context, status health.ControlPlane, a
 
 	old, _ := c.Input.OutdatedInstance(ref)
 	work := &replacer{ControlPlane: c, group: a.Group, update: a.Update}
-	err := work.run(ctx, status, old.ID, a.Hold)
+	err := work.run(ctx, status, old.ID, a.Blocker)
 	return work.result, err
 }
 
-// ReplaceBroken terminates a broken node with the moves of a rollout, as far as they are still possible. record is carried out
+// ReplaceBroken terminates a broken node with the actions of a rollout, as far as they are still possible. record is carried out
 // just before the termination.
 func (c ControlPlane) ReplaceBroken(
 	ctx context.Context,
@@ -103,13 +106,13 @@ type Removal struct {
 }
 
 // Remove takes the node of a group out of service as a rollout does, and then calls remove in place of terminating it. Each AWS
-// call in remove that can remove capacity is allowed only if the quorum gate still agrees. While hold is set, the node stays in
+// call in remove that can remove capacity is allowed only if the quorum gate still agrees. While blocker is set, the node stays in
 // service or returns to it.
 func (c ControlPlane) Remove(
 	ctx context.Context,
 	status health.ControlPlane,
 	group topology.AutoScalingGroup,
-	hold condition.Condition,
+	blocker condition.Condition,
 	remove func(context.Context, Removal) error,
 ) (Result, error) {
 	work := &replacer{
@@ -118,7 +121,7 @@ func (c ControlPlane) Remove(
 		remove:       remove,
 		facts:        Replacement{GroupUpdated: true}, // the group is changed only after its instance is gone
 	}
-	err := work.run(ctx, status, status.Node(group.Ref()).Instance, hold)
+	err := work.run(ctx, status, status.Node(group.Ref()).Instance, blocker)
 	return work.result, err
 }
 
@@ -161,7 +164,7 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.C
 		}
 
 		mayStayOut := working.IsZero() || working == node.Group
-		if c.awaitsReplacement(node) && mayStayOut {
+		if c.isToBeReplaced(node) && mayStayOut {
 			continue
 		}
 
@@ -172,10 +175,10 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.C
 	return nil
 }
 
-// awaitsReplacement reports whether a rollout, a repair or a member replacement is still to remove the node's instance.
-func (c ControlPlane) awaitsReplacement(node health.Node) bool {
+// isToBeReplaced reports whether a rollout, a repair or a member replacement is still to remove the node's instance.
+func (c ControlPlane) isToBeReplaced(node health.Node) bool {
 	old, found := c.Input.OutdatedInstance(node.Group)
-	if found && old.ID == node.Instance && !c.Input.IsSetAside(node.Group) {
+	if found && old.ID == node.Instance && !c.Input.IsSkipped(node.Group) {
 		return true
 	}
 	return slices.Contains(c.Broken, node.Group) || c.Input.Plan.ReplacesMembersOf(node.Group)
@@ -228,4 +231,73 @@ func (c ControlPlane) completeHooks(ctx context.Context, status health.ControlPl
 		}
 	}
 	return nil
+}
+
+// Calls take a control-plane node out of service, and return it to service.
+type Calls interface {
+	// Deregister removes an instance from a load balancer, and Register adds it again.
+	Deregister(ctx context.Context, balancer topology.Ref, instance string) error
+	Register(ctx context.Context, balancer topology.Ref, instance string) error
+	// DrainNode evicts the pods that can be evicted now, and returns what remains. Uncordon undoes the drain and returns the node
+	// to service.
+	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kubeclient.Progress, error)
+	Uncordon(ctx context.Context, node kube.Node) error
+	// PostponeDrain is Uncordon for a node that could not be drained. It also records that on the node.
+	PostponeDrain(ctx context.Context, node kube.Node) error
+	// Terminate terminates an instance; its group launches another.
+	Terminate(ctx context.Context, instance string) error
+	// CompleteHooks releases the drained instances of a group that wait at its termination hook.
+	CompleteHooks(ctx context.Context, group topology.Ref, live actual.Group, nodes map[string]kube.Node) error
+}
+
+// Calls returns the calls that take a control-plane node out of service and terminate it. The caller must authorize each
+// of them in its context, after checking that etcd keeps its quorum.
+func (r *Remover) Calls() Calls { return calls{remover: r} }
+
+// calls implements [Calls].
+type calls struct{ remover *Remover }
+
+func (c calls) Deregister(ctx context.Context, balancer topology.Ref, instance string) error {
+	id, err := resource.RequireID(c.remover.cfg.Resources.IDs(), balancer)
+	if err != nil {
+		return err
+	}
+	return c.remover.aws.deregister(ctx, balancer.Kind, id, instance)
+}
+
+func (c calls) Register(ctx context.Context, balancer topology.Ref, instance string) error {
+	return c.remover.cfg.Resources.Balancers.Register(ctx, balancer, instance)
+}
+
+func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kubeclient.Progress, error) {
+	r := c.remover
+	r.keepCordoned.add(node.Instance)
+
+	progress, err := r.drainNode(ctx, group, node, kube.KeptPods{})
+	if err != nil {
+		return kubeclient.Progress{}, err
+	}
+
+	settings := r.in.Rolling[group]
+	limit := r.in.Limits.DrainAdvanced[node.Instance] + settings.RecoveryLimit()
+	if !progress.IsDrained() && hasDrainedFor(node, limit, r.cfg.Now()) {
+		progress = flagOverdue(progress, node, settings)
+	}
+	return progress, nil
+}
+
+func (c calls) Uncordon(ctx context.Context, node kube.Node) error {
+	return c.remover.cfg.Kubernetes.Uncordon(ctx, node)
+}
+
+func (c calls) PostponeDrain(ctx context.Context, node kube.Node) error {
+	return c.remover.cfg.Kubernetes.PostponeDrain(ctx, node)
+}
+
+func (c calls) Terminate(ctx context.Context, instance string) error {
+	return c.remover.aws.terminateInGroup(ctx, instance, keepCapacity)
+}
+
+func (c calls) CompleteHooks(ctx context.Context, group topology.Ref, live actual.Group, nodes map[string]kube.Node) error {
+	return c.remover.completeHooks(ctx, group, live, nodes)
 }

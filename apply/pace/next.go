@@ -1,6 +1,7 @@
 package pace
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/internal/condition"
@@ -21,6 +22,9 @@ type Batch struct {
 
 // Next returns the next batch of a group's rolling update. It keeps at least the desired capacity minus maxUnavailable
 // instances available. The first new instance is a canary: it must be ready before a second old instance is touched.
+//
+// Otherwise a group of 10 with maxUnavailable 3 and no surge would terminate 3 working nodes for an image that does not boot. With a
+// canary it loses 1.
 func Next(group Group) Batch {
 	state := newGroupState(group)
 	if len(state.old) == 0 {
@@ -31,7 +35,7 @@ func Next(group Group) Batch {
 	switch {
 	case state.canaryReady:
 		batch.Start = state.startReplacements(state.freeSlots(), len(state.old))
-		if surge := state.wantedSurge(nil); surge > state.Raised {
+		if surge := state.wantedSurge(nil); surge > state.CurrentSurge {
 			batch.Surge = surge
 		}
 	case state.isCanaryInFlight():
@@ -54,16 +58,17 @@ func (s groupState) startCanary() (start []string, surge int) {
 		return notReady, 0
 	}
 
-	// The canary may exceed maxSurge by one. An earlier commit may still use the whole surge, such as for a node whose drain is
-	// blocked, and a template that does not boot would then cost a working node.
-	maySurge := s.maxSurge > 0 || s.NeedsRoom || s.CanarySpent
-	if maySurge && !s.CannotSurge && s.Raised <= s.maxSurge {
-		return nil, s.Raised + 1
+	// The canary may exceed maxSurge by one. Say a group of 4 with maxSurge 1 has 5 nodes, because a budget has blocked a drain for an
+	// earlier commit. Within maxSurge, the next commit would have to terminate a working node to find out that its template does not
+	// boot. It launches a sixth instead.
+	maySurge := s.maxSurge > 0 || s.NeedsRoom || s.CanaryLost
+	if maySurge && !s.CannotSurge && s.CurrentSurge <= s.maxSurge {
+		return nil, s.CurrentSurge + 1
 	}
 
 	// If someone lowers the desired capacity from 7 to 3, scale-in protection keeps six old nodes. No canary launches until three have
 	// gone, and they are no loss.
-	if s.CanarySpent && !s.ExceedsCapacity {
+	if s.CanaryLost && !s.ExceedsCapacity {
 		return nil, 0
 	}
 	return s.startReplacements(s.freeSlots(), 1), 0
@@ -72,7 +77,7 @@ func (s groupState) startCanary() (start []string, surge int) {
 // isCanaryInFlight reports whether a replacement has already started: an instance is draining or new, or the group
 // has yet to launch one. It is called only while no new instance is ready.
 func (s groupState) isCanaryInFlight() bool {
-	if s.members < s.Desired+s.Raised {
+	if s.members < s.Desired+s.CurrentSurge {
 		return true
 	}
 	return slices.ContainsFunc(s.Instances, func(inst Instance) bool {
@@ -154,7 +159,7 @@ func (s groupState) startReplacements(slots, limit int) (ids []string) {
 
 // waitReason explains why nothing can be done although the group has old instances.
 func (s groupState) waitReason() condition.Condition {
-	if s.CanarySpent && !s.canaryReady {
+	if s.CanaryLost && !s.canaryReady {
 		return condition.Of(condition.CanaryLost)
 	}
 	return condition.Of(condition.PaceWaits, "ready", s.available, "needed", s.Desired-s.maxUnavailable)
@@ -166,4 +171,49 @@ func (s groupState) terminationWait() condition.Condition {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.InstancesEnding, "instances", printable.Count(s.terminating, "instance", "instances"))
+}
+
+// Retire returns the next batch for removing a group's old instances without replacing them. Up to maxSurge plus
+// maxUnavailable instances, and at least one, are drained and terminated at a time. An empty one no longer counts.
+func Retire(group Group) (batch Batch) {
+	state := newGroupState(group)
+	free := max(1, state.maxSurge+state.maxUnavailable) - state.terminating
+
+	// Drains that have begun always continue, and count against the limit before any new one starts.
+	for _, inst := range state.old {
+		if inst.Draining {
+			batch.Continue = append(batch.Continue, inst.ID)
+			free -= boolToInt(!inst.Empty)
+			state.perZone[inst.Zone] -= boolToInt(inst.isMember())
+		}
+	}
+
+	// Each instance leaves the zone that is then the largest. A pause or a correction can end a scale-down at any size, and with zones
+	// of 0, 1 and 2 instances, Auto Scaling would terminate a node without a drain.
+	waiting := slices.DeleteFunc(state.old, func(inst Instance) bool { return inst.Draining })
+	zoneSize := map[string]int{}
+	for _, inst := range waiting {
+		zoneSize[inst.ID] = state.perZone[inst.Zone]
+		state.perZone[inst.Zone] -= boolToInt(inst.isMember())
+	}
+
+	// A cordoned node need not go first here, because the group does not count on any of these. Its drain might wait for ever for the
+	// budget that a crashing pod on another has used up.
+	slices.SortStableFunc(waiting, func(a, b Instance) int {
+		return cmp.Or(
+			cmp.Compare(boolToInt(b.HasFailingPod && !b.Blocked), boolToInt(a.HasFailingPod && !a.Blocked)),
+			compareUsefulness(a, b),
+			cmp.Compare(zoneSize[b.ID], zoneSize[a.ID]),
+		)
+	})
+	for _, inst := range waiting {
+		if len(batch.Start) < free {
+			batch.Start = append(batch.Start, inst.ID)
+		}
+	}
+
+	if len(batch.Start)+len(batch.Continue) == 0 {
+		batch.Wait = state.terminationWait()
+	}
+	return batch
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
@@ -13,6 +14,9 @@ import (
 // CheckRemoval is the quorum gate: it decides whether the instance of a group may be taken out of service now. Every other
 // control-plane node must be ready, including those in the same zone, and every etcd cluster must keep a healthy majority without
 // the node.
+//
+// Counting votes is not enough. Say zone a has just got its new node, whose members vote already, but whose API server is not healthy
+// in the load balancer yet. etcd could spare b, because a and c are a majority. Only c would then serve clients.
 func CheckRemoval(status health.ControlPlane, group topology.Ref) Verdict {
 	candidate := status.Node(group)
 	var inProgress []string
@@ -76,9 +80,12 @@ func etcdUpgradeInProgress(status health.ControlPlane) condition.Condition {
 	return condition.Condition{}
 }
 
-// canIgnoreNotReady reports whether another node that is not ready should not block the removal of the candidate. That is so if
-// the other node's only problem is in Kubernetes, and the candidate is unhealthy. etcd and the load balancers do not depend on
-// Kubernetes readiness, and the candidate may be why Kubernetes does not answer.
+// canIgnoreNotReady reports whether another node that is not ready should not block the removal of the candidate. That is so if the
+// other node's only problem is in Kubernetes, and the candidate is unhealthy.
+//
+// Say node a is broken, and the Kubernetes API has stopped answering because of it. Then b and c do not count as ready either,
+// although their members vote and their targets are healthy. The repair of a would wait for b and c, and they for an API that only
+// this repair restores.
 func canIgnoreNotReady(status health.ControlPlane, other, candidate health.Node) bool {
 	unhealthy := candidate.FirstSymptom().IsSet() || candidate.IsNotReadyInKubernetes()
 	failsOnlyInKubernetes := len(other.FailedChecks) == 0 && len(status.MemberProblems(other)) == 0
@@ -173,4 +180,23 @@ func CheckAll(status health.ControlPlane) []Verdict {
 		verdicts = append(verdicts, Decide(report.EtcdCluster, func(topology.EtcdMember) bool { return false }))
 	}
 	return verdicts
+}
+
+// HoldsNoVolume reports whether the node's instance provably runs no etcd member: AWS shows that each of its volumes is free.
+func HoldsNoVolume(status health.ControlPlane, node health.Node) bool {
+	for _, member := range node.Members {
+		if volume, found := status.AWS.Volumes[member.Volume]; !found || len(volume.Attachments) > 0 {
+			return false
+		}
+	}
+	for _, volume := range status.AWS.Volumes { // it may have taken one of another node in its zone
+		if slices.ContainsFunc(volume.Attachments, func(a actual.Attachment) bool { return a.Instance == node.Instance }) {
+			return false
+		}
+	}
+	return len(node.Members) > 0 && !hasHealthyMember(node)
+}
+
+func hasHealthyMember(node health.Node) bool {
+	return slices.ContainsFunc(node.Members, func(member health.Member) bool { return member.Health == topology.MemberHealthy })
 }

@@ -11,11 +11,46 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
+// A Membership is the member list of one etcd cluster after etcd-manager has restored it.
+type Membership struct {
+	// Members are sorted by name, as [Restore.Members] returns them.
+	Members []topology.Volume
+	// Listed are the names on etcd's member list, and Healthy those that work.
+	Listed, Healthy []string
+}
+
+// Fence returns the members whose nodes must be replaced after a restore, and the volumes that must be retired: retagged, so that
+// etcd-manager ignores them.
+//
+// The etcd-manager whose name sorts first is the leader. It caches the restore command when it becomes leader, and only the one
+// that executes the command drops it. Any other that has led a majority would restore again the next time it leads, so its node
+// is replaced. The first listed member is kept if it is healthy: it has executed the command, or leads now and would have done
+// so by now. The members that sort last can never lead a majority, and are kept too.
+//
+// A member that is not listed may have the data of an abandoned attempt, and etcd-manager never adds such a member. Its volume
+// is retired, and its node is replaced.
+func (m Membership) Fence() (replace []string, retire []topology.Volume) {
+	mayLead := len(m.Members) - len(m.Members)/2
+	first := slices.IndexFunc(m.Members, func(v topology.Volume) bool { return slices.Contains(m.Listed, v.Member) })
+
+	for i, volume := range m.Members {
+		isHealthyLeader := i == first && slices.Contains(m.Healthy, volume.Member)
+		switch {
+		case !slices.Contains(m.Listed, volume.Member):
+			replace = append(replace, volume.Member)
+			retire = append(retire, volume)
+		case i < mayLead && !isHealthyLeader:
+			replace = append(replace, volume.Member)
+		}
+	}
+	return replace, retire
+}
+
 // planFence records which instances and volumes must be replaced after the restore; see [Membership.Fence]. It runs once
 // etcd-manager has deleted all commands, which it does after copying the last key. It records IDs, so that a replacement is never
 // mistaken for its predecessor.
 func planFence(in Input, record Restore) Transition {
-	if wait := condition.First(awaitQuorum(in, record), awaitJoining(in, record)); wait.IsSet() {
+	if wait := condition.First(checkQuorum(in, record), checkJoined(in, record)); wait.IsSet() {
 		return Transition{Decision: action.Wait(wait)}
 	}
 
@@ -47,8 +82,8 @@ func planFence(in Input, record Restore) Transition {
 	return Transition{Record: record}
 }
 
-// awaitQuorum returns a condition unless every restored etcd cluster has a healthy majority.
-func awaitQuorum(in Input, record Restore) condition.Condition {
+// checkQuorum returns a condition unless every restored etcd cluster has a healthy majority.
+func checkQuorum(in Input, record Restore) condition.Condition {
 	for _, backup := range record.Backups {
 		listed, healthy := in.Current.MemberNames(backup.Etcd)
 		if len(listed) == 0 || 2*len(healthy) <= len(listed) {
@@ -58,8 +93,8 @@ func awaitQuorum(in Input, record Restore) condition.Condition {
 	return condition.Condition{}
 }
 
-// awaitJoining returns a condition while a new node still has time for its members to become healthy.
-func awaitJoining(in Input, record Restore) condition.Condition {
+// checkJoined returns a condition while a new node still has time for its members to become healthy.
+func checkJoined(in Input, record Restore) condition.Condition {
 	for _, node := range in.Current.Nodes {
 		isHealthy := !slices.ContainsFunc(node.Members, func(m health.Member) bool { return m.Health != topology.MemberHealthy })
 		if node.Instance != "" && !isHealthy && in.At.Sub(node.Launched) < deadZoneWait {
@@ -96,7 +131,7 @@ func enforceFence(in Input, record Restore) Transition {
 		return next
 	}
 
-	next.Wait = awaitQuorum(in, record)
+	next.Wait = checkQuorum(in, record)
 	next.Verify = !next.Wait.IsSet()
 	return next
 }

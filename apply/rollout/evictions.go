@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
@@ -29,7 +31,7 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 	}
 
 	if e.in.Kubernetes.OnlySystemPods {
-		return e.AwaitEvidence()
+		return e.CheckPodsKnown()
 	}
 
 	limit := 1
@@ -39,8 +41,8 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 
 	busy := map[string]bool{}
 	for other, instance := range e.instances {
-		// An empty node no longer counts, unless it has no successor. It is then the way back for its pods.
-		counts := e.runsPods(other) || e.in.Fates[other] == groupstatus.Remove
+		// An empty node no longer counts, unless it has no successor. Its pods may then have to return to it.
+		counts := e.runsPods(other) || e.in.Dispositions[other] == groupstatus.Remove
 		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other) && counts
 		if e.claimed[other] || drainsReadyWorker {
 			busy[instance.Owner().Name] = true
@@ -68,16 +70,16 @@ func (e *Evictions) describeDrain(id string) eviction.Request {
 	return eviction.Request{
 		Node:      e.node(id).Name,
 		IsRemoval: e.record.Removal.Drains[id] != nil,
-		AwaitsFix: func(node eviction.Node) bool {
+		IsYetToFix: func(node eviction.Node) bool {
 			return e.subjects[id].isFromEarlierCommit && e.subjects[node.Instance].isFromEarlierCommit && node.Draining.IsZero()
 		},
 		CannotWait: func(pod kube.Pod) bool { return e.needsReplacementNode(pod, e.instances[id]) },
 	}
 }
 
-// AwaitOtherReplicas returns a condition if the drain of an instance must keep a pod of a workload whose other pods fail on their
+// CheckOtherReplicas returns a condition if the drain of an instance must keep a pod of a workload whose other pods fail on their
 // nodes.
-func (e *Evictions) AwaitOtherReplicas(id string) condition.Condition {
+func (e *Evictions) CheckOtherReplicas(id string) condition.Condition {
 	if e.removals.acceptsPendingPods() {
 		return condition.Condition{}
 	}
@@ -87,20 +89,20 @@ func (e *Evictions) AwaitOtherReplicas(id string) condition.Condition {
 // ExplainKept returns why the workloads of the pods that the drain of an instance keeps have not recovered, or zero.
 func (e *Evictions) ExplainKept(id string, kept []string) condition.Condition {
 	if _, isStranded := e.removals.stranded[id]; isStranded && len(kept) > 0 {
-		return e.removals.AwaitEvictedPods(id)
+		return e.removals.CheckEvictedPods(id)
 	}
 
 	var waits []condition.Condition
 	for _, pod := range e.ledger.PodsOn(e.node(id).Name) {
 		if evicted := e.subjects[evictedPrefix+pod.Workload]; evicted.isFailing && slices.Contains(kept, pod.Name) {
-			waits = append(waits, evicted.wait())
+			waits = append(waits, evicted.describe())
 		}
 	}
 	return condition.First(sortByUrgency(waits)...)
 }
 
-// AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
-func (e *Evictions) AwaitsFix(id string) bool {
+// NeedsFixFirst reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
+func (e *Evictions) NeedsFixFirst(id string) bool {
 	return !e.subjects[id].isFromEarlierCommit && e.subjects.has(func(s subject) bool { return s.isFromEarlierCommit })
 }
 
@@ -108,11 +110,11 @@ func (e *Evictions) AwaitsFix(id string) bool {
 func (e *Evictions) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
 	group := e.findGroup(cmp.Or(instance.Group, instance.Pool))
 	isReplacedOnlyOnceGone := !group.Ref.IsZero() && !group.GrowsForPods
-	if !isReplacedOnlyOnceGone || e.in.Fates[instance.ID] == groupstatus.Remove || !e.ledger.HasUnscheduledPod(pod.Workload) {
+	if !isReplacedOnlyOnceGone || e.in.Dispositions[instance.ID] == groupstatus.Remove || !e.ledger.HasUnscheduledPod(pod.Workload) {
 		return false
 	}
 
-	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to judge by.
+	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to go by.
 	hasNewNode := false
 	for _, other := range topology.ActiveInstances(group.Ref, e.in.Instances) {
 		node := e.node(other.ID)
@@ -146,4 +148,52 @@ func (e *Evictions) describeWait(workload string) eviction.Wait {
 		}
 	}
 	return wait
+}
+
+// openLedger compares the record of the evicted workloads with the observation.
+func openLedger(v *view, record *Record) *eviction.Ledger {
+	seen := eviction.Observation{
+		At:           v.in.At,
+		Nodes:        map[string]eviction.Node{},
+		Ignored:      v.plan.ignored,
+		IsIncomplete: !record.Active || record.Baseline.Rebuilt,
+	}
+	if !v.in.Kubernetes.OnlySystemPods {
+		seen.Pods = v.in.Kubernetes.Pods
+		seen.Replicas = v.in.Kubernetes.Replicas
+	}
+
+	for id, node := range v.nodes() {
+		seen.Nodes[node.Name] = eviction.Node{Node: node, IsNew: !record.Baseline.Instances[id], Limit: v.groupOf(id).Limit}
+	}
+	return new(eviction.Open(record.Workloads, seen))
+}
+
+func newShortfall(workload string, failure health.Failure) Problem {
+	problem := newProblem(failure)
+	problem.IgnoreAs = workload
+	problem.Node = false
+	problem.OnSchedule = failure.Pod.Starting
+	return problem
+}
+
+// advanceLedger restarts the time limits of the workloads of which one more pod has moved.
+func (r *Record) advanceLedger(v *view, ledger *eviction.Ledger) {
+	hasSurplus := slices.Contains(slices.Collect(maps.Values(v.in.Dispositions)), groupstatus.Remove)
+	hasSurge := slices.ContainsFunc(v.plan.groups, func(group trackedGroup) bool {
+		members := slices.DeleteFunc(v.in.InstancesOf(group.Ref), topology.Instance.IsGone)
+		return group.Ref.Kind == topology.KindAutoScalingGroup && len(members) > group.Desired
+	})
+	moved := ledger.Advance(hasSurplus || hasSurge)
+
+	for id, hasMoved := range moved {
+		if watch := r.Watches[evictedPrefix+id]; watch != nil && hasMoved {
+			watch.Since = v.in.At
+		}
+	}
+	for _, drain := range r.Removal.Drains {
+		if slices.ContainsFunc(drain.Workloads, func(id string) bool { return moved[id] }) {
+			drain.FailingSince = time.Time{}
+		}
+	}
 }

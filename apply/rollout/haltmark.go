@@ -45,19 +45,14 @@ func (r Record) HaltMark(in input.Cluster, group input.Group, instance string) g
 		halt.Refused = group.Version
 	}
 
-	neverLaunched := instance == "" && failedBeforeFirstLaunch(group)
+	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
+	refusedBeforeLaunch := group.Refusal != "" && group.BootCanary.Start.IsZero()
+	neverLaunched := instance == "" && (launchesFail || refusedBeforeLaunch)
 	halt.Irreversible = group.Marks.RolledFrom.Irreversible && !neverLaunched
 	if !halt.Irreversible {
 		halt.LastGoodVersion = group.Marks.RolledFrom.Version
 	}
 	return halt
-}
-
-// failedBeforeFirstLaunch reports whether AWS has rejected the group's new template without launching an instance from it.
-func failedBeforeFirstLaunch(group input.Group) bool {
-	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
-	refusedBeforeLaunch := group.Refusal != "" && group.Trial.Start.IsZero()
-	return launchesFail || refusedBeforeLaunch
 }
 
 // appliesManifests reports whether this reconcile works towards the template that the manifests have for a group.
@@ -68,7 +63,7 @@ func appliesManifests(in input.Cluster, group topology.Ref) bool {
 
 // hashAttemptedManifests returns the digests of the manifests that a group's attempt works for. Those that have to wait have not
 // been tried, and may be the fix.
-func hashAttemptedManifests(in input.Cluster, group topology.Ref, from groupstatus.WayBack) groupstatus.ManifestDigests {
+func hashAttemptedManifests(in input.Cluster, group topology.Ref, from groupstatus.RollbackPoint) groupstatus.ManifestDigests {
 	if from.Manifests.IsSet() && !appliesManifests(in, group) {
 		return from.Manifests
 	}
@@ -99,7 +94,9 @@ func HasFix(in input.Cluster, group topology.Ref, halt groupstatus.Halt) bool {
 		return false // its template is not known yet
 	}
 
-	// kops also renders keys and addresses, which change without a commit. So its output counts only if the text has changed too.
+	// Both the text and what kops makes of it must have changed. Say the group has halted for a bad image. A commit to another group
+	// changes only the text. A new address of the API, which kops renders into the boot files, changes only the output. If either
+	// ended the halt, the group would launch the same bad image again, and might give up another working node for it.
 	then, now := halt.Manifests, hashManifests(in, group)
 	isEdited := then.IsSet() && now.Spec != then.Spec
 	if isEdited && (now.Boot != then.Boot || changesAddonOf(halt, in.Committed)) {

@@ -3,6 +3,8 @@ package rollout
 import (
 	"slices"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
@@ -15,7 +17,7 @@ import (
 // A Scope is how much of its change a step may make now. A group may add capacity in every scope; see [AddCapacity].
 type Scope string
 
-// The scopes. Those between the first and the last are remedies, which go ahead of the plan's order.
+// The scopes. Those between the first and the last are for urgent changes, which run ahead of the plan's order.
 const (
 	// ScopeNone is for a step that waits.
 	ScopeNone Scope = "none"
@@ -48,17 +50,17 @@ type Turn struct {
 func DecideTurn(in input.Cluster, state *State, step order.Step) Turn {
 	change := step.Change
 	if len(step.Prerequisites) > 0 {
-		return waitBehind(step.Prerequisites[0])
+		return turnBehind(step.Prerequisites[0])
 	}
 
-	turn := takeTurnInOrder(in, step)
-	if step.MayGoAhead && in.Mode.AppliesPlan() {
-		turn = goAheadIfRemedy(in, state, step, turn)
+	turn := decideInOrder(in, step)
+	if step.MayRunEarly && in.Mode.AppliesPlan() {
+		turn = decideOutOfOrder(in, state, step, turn)
 	}
 
 	// A halted step gets its turn all the same, to give its node back. [Next] then applies the halts, with those of this reconcile.
-	obstacles := in.ObstaclesTo(change).WithoutHalts()
-	wait := condition.First(obstacles.Admit(classifyStep(in, change, turn.Scope)), awaitEarlierWrites(in, change))
+	blockers := in.ListBlockers(change).WithoutHalts()
+	wait := condition.First(blockers.Admit(classifyStep(in, change, turn.Scope)), checkEarlierWrites(in, change))
 	isFailing := classifyGroup(in, change) == input.Failing
 	upgradesControlPlane := diff.HostsEtcdMember(change.Want) && disruption.IsIrreversible(change)
 	awaitsRestore := wait.Is(condition.BehindStep)
@@ -67,11 +69,11 @@ func DecideTurn(in input.Cluster, state *State, step order.Step) Turn {
 	case awaitsRestore && isFailing && upgradesControlPlane:
 		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.UpgradeAwaitsQuorum, "outage", "etcd is being restored")}
 	case awaitsRestore:
-		return waitBehind(in.RestoreStep)
+		return turnBehind(in.RestoreStep)
 	case !wait.IsSet(), turn.Scope == ScopeNone:
 		return turn
 	case len(step.After) > 0 && turn.Scope != ScopeFix && !isFailing:
-		return waitBehind(step.After[0]) // it went ahead of its turn, and is not urgent enough to report why it must wait after all
+		return turnBehind(step.After[0]) // it went ahead of its turn, and is not urgent enough to report why it must wait after all
 	}
 	return Turn{Scope: ScopeNone, Wait: wait}
 }
@@ -89,34 +91,39 @@ func classifyStep(in input.Cluster, change diff.Change, scope Scope) admission.A
 	return admission.Update
 }
 
-func waitBehind(step topology.Ref) Turn {
+func turnBehind(step topology.Ref) Turn {
 	return Turn{Scope: ScopeNone, Wait: condition.Of(condition.BehindStep, "step", step), Behind: step}
 }
 
-// takeTurnInOrder returns the turn that the order of the plan gives a step.
-func takeTurnInOrder(in input.Cluster, step order.Step) Turn {
+// decideInOrder returns the turn that the order of the plan gives a step.
+func decideInOrder(in input.Cluster, step order.Step) Turn {
 	if len(step.After) > 0 {
-		return waitBehind(step.After[0])
+		return turnBehind(step.After[0])
 	}
 
 	// A step that replaces nodes yields to the fixes of other groups. A control-plane node that is already out of service does not:
 	// finishing its replacement is quicker than returning it to service.
 	change := step.Change
-	if len(change.Old) == 0 || change.Stops() || isControlPlaneNodeOut(in, change) {
+	isControlPlaneNodeOut := diff.HostsEtcdMember(change.Want) && in.Health != nil && !in.Health.Node(change.Ref).Ready()
+	if len(change.Old) == 0 || change.Stops() || isControlPlaneNodeOut {
 		return Turn{Scope: ScopeAll}
 	}
 
 	for _, other := range in.Steps {
 		if other.Change.Ref != change.Ref && isBeingFixed(in, other) {
-			return waitBehind(other.Change.Ref)
+			return turnBehind(other.Change.Ref)
 		}
 	}
 	return Turn{Scope: ScopeAll}
 }
 
-// goAheadIfRemedy returns the turn of a step that may go ahead of the plan's order, because it adds workers, may fix a failure, or
+// decideOutOfOrder returns the turn of a step that may run ahead of the plan's order, because it adds workers, may fix a failure, or
 // disrupts nothing. For any other step it returns inOrder.
-func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Turn) Turn {
+//
+// Say commit 1 gives the workers an image on which evicted pods crash, and commit 2 reverts that and also resizes the control plane.
+// In the plan's order the control plane goes first, but it waits for those pods to recover. They recover only when the workers are
+// replaced, which would wait for the control plane.
+func decideOutOfOrder(in input.Cluster, state *State, step order.Step, inOrder Turn) Turn {
 	change := step.Change
 	group, _ := change.Have.(topology.AutoScalingGroup)
 
@@ -133,11 +140,11 @@ func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Tu
 		return inOrder
 	}
 
-	if dead, found := FindDeadNode(in, change.Ref); found && !dead.Wait().IsSet() {
+	if dead, found := FindDeadNode(in, change.Ref); found && !dead.CheckConfirmed().IsSet() {
 		return Turn{Scope: ScopeDeadNode}
 	}
-	if damaged := in.Validations[change.Ref].Damaged; len(damaged) > 0 {
-		return Turn{Scope: ScopeFix, Instances: damaged}
+	if superseded := in.Validations[change.Ref].Superseded; len(superseded) > 0 {
+		return Turn{Scope: ScopeFix, Instances: superseded}
 	}
 
 	// The settings of a group without instances can disrupt nothing.
@@ -159,18 +166,13 @@ func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Tu
 	return inOrder
 }
 
-// isBeingFixed reports whether a group's step replaces damaged workers now. A fix that cannot run keeps no other step waiting.
+// isBeingFixed reports whether a group's step replaces superseded workers now. A fix that cannot run keeps no other step waiting.
 func isBeingFixed(in input.Cluster, step order.Step) bool {
-	canRun := step.MayGoAhead && !step.SetAside && len(step.Prerequisites) == 0
+	canRun := step.MayRunEarly && !step.Skipped && len(step.Prerequisites) == 0
 	if !canRun || !in.Mode.AppliesPlan() {
 		return false
 	}
-	return len(in.Validations[step.Change.Ref].Damaged) > 0 && !in.Admit(admission.Fix, step.Change.Ref).IsSet()
-}
-
-// isControlPlaneNodeOut reports whether the change is to a control-plane group whose node is not ready.
-func isControlPlaneNodeOut(in input.Cluster, change diff.Change) bool {
-	return diff.HostsEtcdMember(change.Want) && in.Health != nil && !in.Health.Node(change.Ref).Ready()
+	return len(in.Validations[step.Change.Ref].Superseded) > 0 && !in.Admit(admission.Fix, step.Change.Ref).IsSet()
 }
 
 // isFirstFailedControlPlaneNode reports whether the change replaces a node with a fault, and no other zone comes before it.
@@ -182,9 +184,9 @@ func isFirstFailedControlPlaneNode(in input.Cluster, change diff.Change) bool {
 	return len(change.Old) > 0 && order.StatusOf(*in.Health)[change.Ref].Unhealthy != ""
 }
 
-// awaitEarlierWrites returns a wait for a step that relies on a write which AWS has not shown yet. A plan that lacks a new resource may
+// checkEarlierWrites returns a wait for a step that relies on a write which AWS has not shown yet. A plan that lacks a new resource may
 // only create and update. A template has read back as written once the plan no longer changes it.
-func awaitEarlierWrites(in input.Cluster, change diff.Change) condition.Condition {
+func checkEarlierWrites(in input.Cluster, change diff.Change) condition.Condition {
 	onlyAdds := change.Effect == diff.Create || change.Effect == diff.InPlace
 	if stale := in.StaleRead(in.Created); stale.IsSet() && !onlyAdds {
 		return stale
@@ -199,11 +201,123 @@ func awaitEarlierWrites(in input.Cluster, change diff.Change) condition.Conditio
 	// TemplateChange has only the change that the group's own step writes.
 	isWrittenEarlier := in.Plan.Change(group.LaunchTemplate).Effect != in.Plan.TemplateChange(group.Ref()).Effect
 	if takesNodeOut && isWrittenEarlier {
-		return awaitReadBack(group.Ref())
+		return describeReadBack(group.Ref())
 	}
 	return condition.Condition{}
 }
 
-func awaitReadBack(group topology.Ref) condition.Condition {
+func describeReadBack(group topology.Ref) condition.Condition {
 	return condition.Of(condition.LeftToNext, "why", group.String()+" has been given its new launch template")
+}
+
+// IsEmpty reports whether a group had no running or starting instance when the plan was made.
+func IsEmpty(in input.Cluster, group topology.Ref) bool {
+	return len(topology.ActiveInstances(group, in.Instances)) == 0
+}
+
+// classifyGroup says whether a group's current launch template is of any use to it.
+func classifyGroup(in input.Cluster, change diff.Change) input.GroupState {
+	group, _ := change.Have.(topology.AutoScalingGroup)
+	isControlPlane := group.Role == topology.ControlPlane
+	isEmpty := IsEmpty(in, change.Ref)
+	launchesNothing := in.Facts.Desired[change.Ref] == 0 || slices.Contains(group.SuspendedProcesses, "Launch")
+
+	switch {
+	case !change.ChangesTemplateVersion():
+		return input.Serving
+	case isControlPlane && isEmpty && launchesNothing:
+		return input.Idle
+	case isControlPlane && failsToStart(in, change.Ref):
+		return input.Failing
+	case isControlPlane:
+		return input.Serving
+	case in.DetailsOf(change.Ref).Launch.Failure != "", in.IsRevert(change.Ref), in.Validations[change.Ref].HasFailingTemplate:
+		return input.Failing
+	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
+		return input.Failing
+	case len(change.Old) == 0 && (!isEmpty || launchesNothing):
+		return input.Idle
+	}
+	return input.Serving
+}
+
+// failsToStart reports whether a control-plane group cannot launch an instance, or has one that attaches no etcd volume.
+func failsToStart(in input.Cluster, group topology.Ref) bool {
+	instances := topology.ActiveInstances(group, in.Instances)
+	if len(instances) == 0 {
+		return in.Groups[group].Launch.Failure != "" || in.Restarts
+	}
+
+	// With quorum, the gate lets such a node go in its turn.
+	if in.Health != nil && in.Health.HasHealthyMember() {
+		return false
+	}
+	return !slices.ContainsFunc(instances, func(instance topology.Instance) bool {
+		return in.HasEtcdVolume(instance) || in.At.Sub(instance.Launched) < actual.VolumeMoveLimit
+	})
+}
+
+// rollsAPIServers reports whether the plan replaces a control-plane node or an API server.
+func rollsAPIServers(in input.Cluster) bool {
+	return slices.ContainsFunc(in.Plan.Changes, func(change diff.Change) bool {
+		group, _ := change.Want.(topology.AutoScalingGroup)
+		return group.Role.ServesAPI() && change.Effect == diff.Roll
+	})
+}
+
+// AddCapacity returns the part of a group's change that never waits for its turn: a larger size, and more load balancers. step is
+// as for [DecideTurn].
+func AddCapacity(in Input, step order.Step) action.Decision {
+	change := step.Change
+	have, exists := change.Have.(topology.AutoScalingGroup)
+	if !exists || !step.MayRunEarly || !in.Mode.AppliesPlan() {
+		return action.Decision{}
+	}
+
+	// The group was scaled to zero on purpose. A new instance would attach the old volumes.
+	if in.Plan.ReplacesMembersOf(change.Ref) {
+		return action.Decision{}
+	}
+
+	// The first instance after a restart is to have the new template.
+	isEmpty := IsEmpty(in.Cluster, change.Ref)
+	if isEmpty && in.Restarts && in.MaySwitchEarly(change.Ref, input.Idle) {
+		return action.Decision{}
+	}
+
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	next := disruption.AddCapacity(have, want, isEmpty)
+	if !mayChangeTypesEarly(in, change) {
+		next.Mixed = have.Mixed
+	}
+	if len(step.Prerequisites) == 0 {
+		next = disruption.AttachBalancers(next, want)
+	}
+	if in.Blocked.IsSet() && want.Role != topology.ControlPlane {
+		next = withNonDisruptiveSettings(next, want, change)
+	}
+	return updateSettings(change.Partial(next))
+}
+
+// mayChangeTypesEarly reports whether an empty group may get its mixed instances policy ahead of its turn. A policy that comes with
+// a new template waits until the rollback point is saved, unless the old one launches nothing anyway.
+func mayChangeTypesEarly(in Input, change diff.Change) bool {
+	if in.HaltOf(change.Ref).IsSet() {
+		return false // that would undo the rollback
+	}
+	return !change.ChangesTemplateVersion() || in.Groups[change.Ref].Launch.Failure != ""
+}
+
+// withNonDisruptiveSettings returns next with the desired settings that replace no instance. They are applied early because
+// the group's turn may never come while a failed rollout blocks all others.
+func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, change diff.Change) topology.AutoScalingGroup {
+	next.Min = want.Min
+	next.Metrics = want.Metrics
+	next.ProtectFromScaleIn = want.ProtectFromScaleIn
+
+	if !change.Has(diff.SurplusField) {
+		next.Max = want.Max
+		next.SuspendedProcesses = want.SuspendedProcesses
+	}
+	return next
 }

@@ -17,7 +17,7 @@ import (
 
 // removeOld returns the action that removes a group's old instances, or only those with the given IDs. If the plan also shrinks the
 // group, the surplus instances go first, because they need no replacements.
-func removeOld(change diff.Change, group topology.InstanceGroup, only []string, hold condition.Condition) action.RemoveWorkers {
+func removeOld(change diff.Change, group topology.InstanceGroup, only []string, blocker condition.Condition) action.RemoveWorkers {
 	var replaced, surplus []string
 	isSurplusDue := false
 	for _, old := range change.Old {
@@ -32,9 +32,9 @@ func removeOld(change diff.Change, group topology.InstanceGroup, only []string, 
 	}
 
 	if isSurplusDue {
-		return action.RemoveWorkers{Group: group, Reason: action.ForScaleDown, Instances: surplus, Hold: hold}
+		return action.RemoveWorkers{Group: group, Reason: action.ForScaleDown, Instances: surplus, Blocker: blocker}
 	}
-	return action.RemoveWorkers{Group: group, Reason: action.ForRollout, Instances: replaced, Hold: hold}
+	return action.RemoveWorkers{Group: group, Reason: action.ForRollout, Instances: replaced, Blocker: blocker}
 }
 
 // A WorkerBatch is what the pace and the cluster's health let one group do now. The gate has yet to agree.
@@ -83,13 +83,13 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 
 	// What the cluster's health holds back is a better reason than the pace.
 	batch.Start = slices.DeleteFunc(batch.Start, func(id string) bool {
-		wait := s.awaitStart(in, remove, findInstance(group, id))
+		wait := s.checkDrainStart(in, remove, findInstance(group, id))
 		batch.Wait = condition.First(wait, batch.Wait)
 		return wait.IsSet()
 	})
 
 	if batch.Surge > 0 {
-		if wait := s.awaitSurge(in, remove); wait.IsSet() {
+		if wait := s.checkSurge(in, remove); wait.IsSet() {
 			batch.Surge = 0
 			batch.Wait = wait
 		}
@@ -104,14 +104,14 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 	group := pace.Group{
 		Desired:     now.Groups[ref].Size,
 		Settings:    in.Rolling[ref],
-		CanarySpent: remove.Reason == action.ForRollout && in.Limits.Groups[ref].CanarySpent,
+		CanaryLost:  remove.Reason == action.ForRollout && in.Limits.Groups[ref].CanaryLost,
 		CannotSurge: ref.Kind != topology.KindAutoScalingGroup,
 	}
 
 	// After kops update cluster, protected instances outlast the desired capacity that was raised for them.
 	if !group.CannotSurge {
 		members := len(topology.ActiveInstances(ref, in.Instances))
-		group.Raised = max(0, in.Facts.Desired[ref]-group.Desired, members-group.Desired)
+		group.CurrentSurge = max(0, in.Facts.Desired[ref]-group.Desired, members-group.Desired)
 		group.ExceedsCapacity = members > max(in.Facts.Desired[ref], group.Desired)
 	}
 
@@ -126,7 +126,7 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 	for _, instance := range in.InstancesOf(ref) {
 		node := in.Kubernetes.Nodes.ByInstance[instance.ID]
 		isDue := slices.Contains(remove.Instances, instance.ID)
-		waits := !isDue && remove.Reason == action.ForRollout && in.Fates[instance.ID].IsOld()
+		waits := !isDue && remove.Reason == action.ForRollout && in.Dispositions[instance.ID].IsOld()
 
 		// What Karpenter removes by itself is no part of the rollout.
 		if group.CannotSurge && (instance.IsGone() || (node.Deleting && !isDue)) {
@@ -160,7 +160,6 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 	return group
 }
 
-// findInstance returns the instance with an ID that is known to be in the group.
 // summarizeTargets returns, by instance ID, in how many load balancers it is healthy, and whether an attached one drains its connections.
 func summarizeTargets(balancers []actual.Balancer) (healthy map[string]int, isDeregistering map[string]bool) {
 	healthy, isDeregistering = map[string]int{}, map[string]bool{}
@@ -177,14 +176,15 @@ func summarizeTargets(balancers []actual.Balancer) (healthy map[string]int, isDe
 	return healthy, isDeregistering
 }
 
+// findInstance returns the instance with an ID that is known to be in the group.
 func findInstance(group pace.Group, id string) pace.Instance {
 	return group.Instances[slices.IndexFunc(group.Instances, func(instance pace.Instance) bool { return instance.ID == id })]
 }
 
-// awaitStart returns what the drain of a worker waits for before it begins, or zero.
-func (s *State) awaitStart(in input.Cluster, remove action.RemoveWorkers, instance pace.Instance) condition.Condition {
+// checkDrainStart returns what the drain of a worker waits for before it begins, or zero.
+func (s *State) checkDrainStart(in input.Cluster, remove action.RemoveWorkers, instance pace.Instance) condition.Condition {
 	ref := remove.Group.Ref()
-	if wait := condition.First(remove.Hold, s.ExplainStall(in, ref, instance.ID)); wait.IsSet() {
+	if wait := condition.First(remove.Blocker, s.ExplainStall(in, ref, instance.ID)); wait.IsSet() {
 		return wait
 	}
 	if in.Paused.IsSet() && instance.Blocked {
@@ -206,15 +206,15 @@ func (s *State) awaitStart(in input.Cluster, remove action.RemoveWorkers, instan
 	if !in.Kubernetes.Nodes.ByInstance[instance.ID].Ready {
 		return condition.Condition{}
 	}
-	if wait := s.Removals.AwaitLastBatch(); wait.IsSet() || remove.Reason != action.ForScaleDown {
+	if wait := s.Removals.CheckLastBatch(); wait.IsSet() || remove.Reason != action.ForScaleDown {
 		return wait
 	}
 	return s.Removals.RequestCapacity()
 }
 
-// awaitSurge returns what the launch of more instances waits for, or zero.
-func (s *State) awaitSurge(in input.Cluster, remove action.RemoveWorkers) condition.Condition {
-	wait := condition.First(remove.Hold, in.RequireKubernetes(remove.Group))
+// checkSurge returns what the launch of more instances waits for, or zero.
+func (s *State) checkSurge(in input.Cluster, remove action.RemoveWorkers) condition.Condition {
+	wait := condition.First(remove.Blocker, in.RequireKubernetes(remove.Group))
 	if wait.IsSet() || remove.Reason != action.ForRollout {
 		return wait
 	}
@@ -233,7 +233,7 @@ func (s *State) ExplainStall(in input.Cluster, group topology.Ref, id string) co
 	if !in.Limits.Stalled || !in.Kubernetes.Nodes.ByInstance[id].Ready || isForced {
 		return condition.Condition{}
 	}
-	return s.Evictions.AwaitOtherReplicas(id)
+	return s.Evictions.CheckOtherReplicas(id)
 }
 
 // RecordWorkerDrain records what runs on a node whose drain is about to begin.
@@ -276,4 +276,81 @@ func (b WorkerBatch) ListToTaint(in input.Cluster, remove action.RemoveWorkers) 
 		}
 	}
 	return ids
+}
+
+// Protect returns the action that gives all members of a group scale-in protection, so that only Quorate chooses which one ends. Auto
+// Scaling would otherwise choose one, and not drain it, when kops update cluster lowers a raised maximum, or to balance the zones.
+func Protect(in input.Cluster, group topology.Ref) action.Decision {
+	var ids []string
+	for _, instance := range topology.ActiveInstances(group, in.Instances) {
+		if instance.Lifecycle == "InService" && !instance.Protected {
+			ids = append(ids, instance.ID)
+		}
+	}
+
+	if len(ids) == 0 {
+		return action.Decision{}
+	}
+	return action.Do(action.Protect{Group: group.Name, Instances: ids})
+}
+
+// ReleaseSurge restores a group's sizes, and removes Quorate's scale-in protection, once they are no longer needed.
+// It goes only by the observation, so it also finishes what a killed process has left.
+func ReleaseSurge(in input.Cluster, group topology.AutoScalingGroup) (decision action.Decision) {
+	ref := group.Ref()
+	members := topology.ActiveInstances(ref, in.Instances)
+
+	var protected []string
+	for _, instance := range members {
+		if instance.ProtectedByQuorate && instance.Lifecycle == "InService" {
+			protected = append(protected, instance.ID)
+		}
+	}
+
+	isRaised := in.CountSurge(ref) > 0
+	hasExtra := len(members) > in.Facts.Desired[ref] || len(in.Proposed.Plan.Change(ref).Surplus()) > 0
+
+	// If kops ends a surge in a pause, it can leave zones of 2, 0 and 1 instances. The rest of the rollout balances them.
+	isUnbalanced := len(protected) > 0 && NeedsSurge(in, ref) && hasUnbalancedZones(group, members)
+
+	switch {
+	case isRaised, isUnbalanced, hasExtra && len(protected) > 0:
+		decision = Protect(in, ref)
+	case len(protected) > 0:
+		decision = action.Do(action.Unprotect{Group: group.Name, Instances: protected})
+	}
+
+	if !in.Facts.Marks[ref].Surge.IsSet() || NeedsSurge(in, ref) {
+		return decision
+	}
+
+	// The tag goes last, because it has the sizes to return to. The plan, or the rollback, removes what has launched.
+	decision = decision.Then(action.Do(action.TrimSurge{Group: group}))
+	if len(members) <= in.SizeOf(ref) && !isRaised {
+		decision = decision.Then(action.Do(action.Unmark{Group: group.Name, Keys: []string{topology.TagSurge}}))
+	}
+	return decision
+}
+
+// hasUnbalancedZones reports whether one zone has two more members than another, so that Auto Scaling would terminate one of them.
+func hasUnbalancedZones(group topology.AutoScalingGroup, members []topology.Instance) bool {
+	perZone := map[string]int{}
+	for _, instance := range members {
+		perZone[instance.Zone]++
+	}
+
+	return slices.ContainsFunc(members, func(instance topology.Instance) bool {
+		return slices.ContainsFunc(group.Zones, func(zone string) bool { return perZone[instance.Zone] >= perZone[zone]+2 })
+	})
+}
+
+// NeedsSurge reports whether a group has instances that a rollout or a rollback is yet to replace. While a commit waits, its rollout
+// continues later, and needs the same room.
+func NeedsSurge(in input.Cluster, group topology.Ref) bool {
+	if !in.HaltOf(group).IsSet() {
+		return !in.HasUsablePlan() || len(in.Proposed.Plan.Change(group).Old) > 0
+	}
+
+	replacesNodes := in.IsRolledBack(group) && !in.MarksOf(group).Halt.KeepsNodes
+	return replacesNodes && slices.ContainsFunc(topology.ActiveInstances(group, in.Instances), in.IsFromAttempt)
 }

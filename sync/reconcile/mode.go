@@ -11,9 +11,13 @@ import (
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
 // Teardown. mayWrite means that this process holds the cluster's lease, the lock that allows it to make changes.
+//
+// A plan that may not proceed still gets FinishInFlight, and not PlanOnly. Say a freeze of three days begins while the control-plane
+// node in zone a is deregistered and drained. PlanOnly would leave it out of service, and repair no other node, until the freeze ends.
+// Apply would go on to zone b.
 func decideMode(result Result, mayWrite bool) (input.Mode, condition.Condition) {
 	planned := result.Planned
-	reason := holdReason(result)
+	reason := findBlocker(result)
 
 	isUnconfirmedTakeover := result.Verdict != nil && result.Verdict.Reason.Is(condition.PlanUnconfirmed)
 	isPartlyDeleted := planned.Plan.IsTeardown() && planned.Identity.DeletionBegan()
@@ -33,8 +37,8 @@ func decideMode(result Result, mayWrite bool) (input.Mode, condition.Condition) 
 	return input.ModeFinishInFlight, reason
 }
 
-// holdReason returns the first reason why the plan must not be applied, or the zero condition.
-func holdReason(result Result) condition.Condition {
+// findBlocker returns the first reason why the plan must not be applied, or the zero condition.
+func findBlocker(result Result) condition.Condition {
 	if result.Err != nil {
 		return apply.ReasonOf(result.Err)
 	}
