@@ -200,17 +200,17 @@ var (
 	GroupDeleted = CodeWorkersMissing.define("GroupDeleted", message{
 		actor:  Operator,
 		text:   "{group} has been deleted in AWS",
-		remedy: "if it does not return, do what the sync status says: end the pause, or confirm the correction",
+		remedy: "if Quorate is not creating it again, resolve what the sync status reports",
 		explanation: "The manifests that were last applied have this group. Quorate creates it again as it was, without waiting for a " +
-			"window, unless the cluster is paused or only reports drift.",
+			"window, unless the cluster is paused, only reports drift, or has invalid manifests or rules.",
 	})
 
 	GroupScaledDown = CodeWorkersMissing.define("GroupScaledDown", message{
 		actor:  Operator,
 		text:   "{group} has been scaled down in AWS: it has {count} instances, and its minSize is {least}",
-		remedy: "commit the lower minSize, or do what the sync status says: end the pause, or confirm the correction",
+		remedy: "commit the lower minSize; or, if Quorate is not raising it again, resolve what the sync status reports",
 		explanation: "The group's minimum size in AWS is below the one that was last applied. Quorate raises it again, without waiting " +
-			"for a window, unless the cluster is paused or only reports drift.",
+			"for a window, unless the cluster is paused, only reports drift, or has invalid manifests or rules.",
 	})
 )
 

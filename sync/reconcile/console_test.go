@@ -91,6 +91,23 @@ func TestADeletedGroupThatMayNotReturnIsMissing(t *testing.T) {
 	}
 }
 
+func TestAConfirmationReturnsADeletedGroupDuringAFreeze(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.annotate("drift", "report")
+		n.reconcileForMinutes(3)
+		n.frozen = true
+
+		n.deleteGroup(workers)
+		n.reconcileForMinutes(3)
+		n.annotate("confirm", n.last.Planned.Drift.Correct.Value)
+
+		n.until("the group is ready again", 20*time.Minute, func() bool { return n.last.Status.Health.IsSteady() })
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	})
+}
+
 func TestAPortThatIsOpenToTheWorldKeepsAClusterFromBeingSynced(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

@@ -43,6 +43,7 @@ type Input struct {
 // on the cluster's policy, drift is corrected, or only reported and left out of the plan. It does no I/O.
 func Classify(in Input, history History) (diff.Plan, Report) {
 	c := newClassifier(in, history)
+	var allConfirmed []Finding
 	for {
 		plan, report := c.splitPlan()
 		confirmed := c.requestConfirmations(&report)
@@ -52,7 +53,8 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 			report.Unfinished = history.Applied.Key != "" && !history.Applied.Done
 			report.Revert = history.Applied.Finished.findRevert(in.Cluster)
 			report.Irreversible = history.Applied.Irreversible
-			report.Recreations = c.listRecreations(report.Findings)
+			report.confirmed = allConfirmed
+			report.Recreations = c.listRecreations(slices.Concat(report.Findings, allConfirmed))
 			report.addUnmanaged(plan.Unmanaged, history, in.Now)
 			return plan, report
 		}
@@ -62,6 +64,9 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 		c.previouslyApplied = false
 		for _, f := range confirmed {
 			c.requested.add(f.Ref, f.part)
+
+			f.Mode = desired.FixDrift
+			allConfirmed = append(allConfirmed, f)
 		}
 	}
 }

@@ -106,6 +106,8 @@ type Report struct {
 	// pending are the fields that Quorate is about to change on purpose. They are stored before the plan is applied, so that
 	// later reconciles do not take them for drift.
 	pending Parts
+	// confirmed are the findings whose correction a user has confirmed. They count as requested, so they are not in Findings.
+	confirmed []Finding
 	// isRolling is set during a rollout.
 	isRolling bool
 }

@@ -72,7 +72,9 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (diff.Plan, Report, er
 		return plan, report, nil
 	}
 
-	history = history.withFindings(report.Findings, in.Now)
+	// Confirmed drift keeps its serial until its correction begins. Otherwise a correction that waits for Sunday's window would be
+	// found as new drift in the next reconcile, and each confirmation would only lead to another ID.
+	history = history.withFindings(slices.Concat(report.Findings, report.confirmed), in.Now)
 	if !report.isRolling {
 		history.CountedInRollout = nil
 	}
@@ -104,6 +106,12 @@ func (t *Tracker) logNewFindings(findings []Finding) {
 // RecordStart saves the manifests of the last Evaluate call, and the fields that are about to change, so that those are not taken
 // for drift later. It must be called before the plan is applied.
 func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time) error {
+	// Forget the confirmed drift, so that it needs a new confirmation if it returns.
+	t.saved.Seen = maps.Clone(t.saved.Seen)
+	for _, finding := range report.confirmed {
+		delete(t.saved.Seen, finding.key())
+	}
+
 	return t.saveApplied(ctx, Applied{Done: report.PreviouslyApplied, Irreversible: report.Irreversible, Pending: report.pending}, now)
 }
 

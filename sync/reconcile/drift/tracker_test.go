@@ -6,11 +6,12 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/topology"
 )
 
 // evaluateAs plans want against have with drift: report.
-func evaluateAs(t *testing.T, tracker *Tracker, role Role, want, have topology.Topology) Report {
+func evaluateAs(t *testing.T, tracker *Tracker, role Role, want, have topology.Topology, confirmed ...string) Report {
 	t.Helper()
 	_, digest, err := encodeTopology(want)
 	if err != nil {
@@ -27,6 +28,8 @@ func evaluateAs(t *testing.T, tracker *Tracker, role Role, want, have topology.T
 		Plan:    replan(nil),
 		Replan:  replan,
 		Now:     noon,
+
+		Confirmations: confirm.NewLedger(confirm.Scope{ConfirmationIDs: confirmed}, confirm.Record{}),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -148,5 +151,36 @@ func TestListNews(t *testing.T) {
 				t.Errorf("listNews() = %+v, want %+v", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestAConfirmationLastsUntilItsCorrectionBegins(t *testing.T) {
+	want := topologyWith(t, nil)
+	drifted := topologyWith(t, func(r *resources) { r.template.InstanceType = "c5.large" })
+	tracker := newTracker(t.TempDir())
+	evaluateAs(t, tracker, Service, want, want)
+	if err := tracker.RecordDone(t.Context(), noon); err != nil {
+		t.Fatal(err)
+	}
+	id := evaluateAs(t, tracker, Service, want, drifted).Correct.ID
+
+	// The plan waits for a window, so nothing records its start.
+	var report Report
+	for i := range 3 {
+		report = evaluateAs(t, tracker, Service, want, drifted, id)
+		if report.CountConfirmable() > 0 {
+			t.Fatalf("reconcile %d asks for %s, although %s is confirmed", i+1, report.Correct.ID, id)
+		}
+	}
+
+	// The correction is made, and the same drift returns before any reconcile has seen it gone.
+	if err := tracker.RecordStart(t.Context(), report, noon); err != nil {
+		t.Fatal(err)
+	}
+	if err := tracker.RecordDone(t.Context(), noon); err != nil {
+		t.Fatal(err)
+	}
+	if again := evaluateAs(t, tracker, Service, want, drifted, id); again.CountConfirmable() == 0 {
+		t.Errorf("%s has confirmed a second correction", id)
 	}
 }
