@@ -3,7 +3,6 @@ package sync
 import (
 	"context"
 	"log/slog"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -24,34 +23,33 @@ func (c *kindCollector) Send(_ context.Context, notice notify.Notice) error {
 }
 
 func TestAForgedAuditRecordIsLoggedAndNotified(t *testing.T) {
-	commits := newTwoCommits(t)
-	r := commits.follow(t, gitrepo.Config{})
-
 	var logged strings.Builder
 	var received kindCollector
-	r.log = slog.New(slog.NewTextHandler(&logged, nil))
-	r.service.notifier = notify.New(notify.Config{
-		Routes: []notify.Route{{Receiver: &received}},
-		State:  statetest.Document(t, filepath.Join(t.TempDir(), notificationsDocument)),
-		Log:    r.log,
+	commits := newTwoCommits(t)
+	s := newService(t, Config{
+		Repository: RepositoryConfig{Git: gitrepo.Config{URL: commits.url}},
+		Receivers:  []notify.Receiver{&received},
+		Log:        slog.New(slog.NewTextHandler(&logged, nil)),
 	})
+	r := must(s.openRepository(statetest.Session(t, s.cfg.StateDir)))
+	must(r.git.Head(t.Context()))
 
 	change := audit.Record{Cluster: "ha", Commit: commits.newer, Result: audit.Changed}
 	forge := func(notes *gitrepo.Notes) error { return notes.Put("audit/records/ha/00000/002.json", []byte("{}\n")) }
-	if err := r.auditLog.Record(t.Context(), change); err != nil {
+	if err := r.audit.Record(t.Context(), change); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.git.WriteNotes(t.Context(), audit.Ref, forge); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.auditLog.Record(t.Context(), change); err != nil {
+	if err := r.audit.Record(t.Context(), change); err != nil {
 		t.Fatal(err)
 	}
 
 	// A notifier that stops delivers what is queued.
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	r.service.notifier.Run(stopped)
+	r.notifier.Run(stopped)
 
 	if !strings.Contains(logged.String(), "tampered") {
 		t.Errorf("log = %q, want a line about tampering", logged.String())

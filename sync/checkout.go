@@ -3,18 +3,22 @@ package sync
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/git/signature"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/view/web"
 )
@@ -33,7 +37,7 @@ func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 		return "", nil
 	}
 
-	short := shortHash(commit)
+	short := printable.ShortHash(commit)
 	keys, err := signature.ReadKeys(c.TrustedKeysFile)
 	if err != nil {
 		return "", condition.Fail(condition.Of(condition.SignaturesUnchecked, "commit", short, "why", err))
@@ -52,9 +56,6 @@ func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 	}
 	return fingerprint, nil
 }
-
-// shortHash returns the first digits of a commit's hash, as messages show it.
-func shortHash(commit string) string { return fmt.Sprintf("%.10s", commit) }
 
 // isTrusted reports whether a commit has a trusted signature, or needs none. The leader's poll reports why one is refused.
 func (c *checkout) isTrusted(commit string) bool {
@@ -138,4 +139,54 @@ func (c *checkout) describeCommit(commit string) web.Commit {
 	}
 	author, subject, _ := c.git.AuthorAndSubject(commit)
 	return web.Commit{Hash: commit, Subject: subject, Author: author}
+}
+
+// configureGitAuth chooses the credential for Git over HTTPS: the operator's token, or else the credential for the Git host's
+// API.
+func configureGitAuth(r *RepositoryConfig) error {
+	auth := &r.Git.Auth
+	switch {
+	case r.TokenFile != "":
+		auth.GetCredentials = func(context.Context) (string, string, error) {
+			token, err := host.ReadSecret(r.TokenFile)
+			return "", token, err
+		}
+	case auth.Token == "" && acceptsToken(r.Git.URL):
+		cfg := r.Host
+		cfg.Repository = r.Git.URL
+		login, err := host.GitLogin(cfg)
+		if err != nil {
+			return err
+		}
+		auth.GetCredentials = login.Get
+		auth.DropCredentials = login.Drop
+	}
+	return nil
+}
+
+// acceptsToken reports whether Git sends a token to a URL. That is so for HTTPS, and for HTTP to localhost.
+func acceptsToken(repository string) bool {
+	address, err := url.Parse(repository)
+	if err != nil || !strings.HasPrefix(address.Scheme, "http") {
+		return false
+	}
+
+	_, err = host.RequireHTTPS(address)
+	return err == nil
+}
+
+// openHost opens the Git host of a repository. If no kind of host is configured and there is no API credential, statuses are
+// posted as Git notes.
+func openHost(r RepositoryConfig, notes commitstatus.Poster, log *slog.Logger) (host.Host, error) {
+	cfg := r.Host
+	cfg.Repository = r.Git.URL
+	cfg.Notes = notes
+
+	hasCredential := cfg.TokenFile != "" || cfg.App != host.App{}
+	detected := host.DetectKind(r.Git.URL)
+	if cfg.Kind == "" && detected != host.Git && !hasCredential {
+		log.Info("posting statuses as Git notes, because there is no credential for the Git host's API", "host", detected)
+		cfg.Kind = host.Git
+	}
+	return host.Open(cfg)
 }

@@ -12,16 +12,18 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/queue"
+	"github.com/quorate/quorate/sync/reporting"
 	"github.com/quorate/quorate/sync/schedule"
 )
 
 // A clusterSet holds the managed clusters, and the commit that they were read from. Only the inventory outlives a restart.
 type clusterSet struct {
-	saved     document
-	schedule  *schedule.Schedule
-	log       *slog.Logger
-	onHead    func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
-	onRemoved func(cluster string)
+	saved      document
+	schedule   *schedule.Schedule
+	log        *slog.Logger
+	subscriber subscriber
 
 	mu        sync.Mutex
 	head      gitrepo.Commit
@@ -39,18 +41,85 @@ type document interface {
 // loadClusterSet reads the saved list of managed clusters, and logs a failure.
 func loadClusterSet(cfg controllerConfig) *clusterSet {
 	set := &clusterSet{
-		saved:     cfg.Inventory,
-		schedule:  cfg.Schedule,
-		log:       cfg.Log,
-		onHead:    cfg.OnHead,
-		onRemoved: cfg.OnRemoved,
-		clusters:  map[string]*managedCluster{},
-		inventory: map[string]inventoryEntry{},
+		saved:      cfg.Inventory,
+		schedule:   cfg.Schedule,
+		log:        cfg.Log,
+		subscriber: cfg.Subscriber,
+		clusters:   map[string]*managedCluster{},
+		inventory:  map[string]inventoryEntry{},
 	}
 	if err := set.saved.Load(&set.inventory); err != nil {
 		set.log.Error("cannot read the saved list of clusters; only clusters with valid manifests are repaired", "error", err)
 	}
 	return set
+}
+
+// A managedCluster is the controller's state for one cluster.
+type managedCluster struct {
+	want desired.Cluster
+	// unit is the path of the cluster's manifests, and filesHash is their hash.
+	unit      string
+	filesHash string
+	// skipErr, if set, is why the cluster has no valid manifests. want then has only its location and drift schedule.
+	skipErr error
+
+	// running is set while a reconcile is queued or running.
+	running bool
+	// queuedReason and queuedPriority describe the queued reconcile. queuedReason is empty if there is none.
+	queuedReason   schedule.Reason
+	queuedPriority queue.Priority
+	// startedReason and startedPriority describe a reconcile that got a worker immediately, until its goroutine runs.
+	startedReason   schedule.Reason
+	startedPriority queue.Priority
+	// retryPriority is the priority of the next retry.
+	retryPriority queue.Priority
+	// unreachableCount counts the consecutive reconciles that could not reach the cluster.
+	unreachableCount int
+
+	// The remaining fields are not guarded by clusterSet.mu. Only the running reconcile uses them.
+
+	// forecast has the growth of each etcd database, and etcdCompacted its size after the last compaction. postponed is why the
+	// last reconcile put off etcd maintenance.
+	forecast      etcdForecast
+	etcdCompacted map[string]int64
+	postponed     condition.Condition
+
+	// statuses belongs to the reporter, which has its own lock. That is taken after clusterSet.mu.
+	statuses reporting.Cluster
+}
+
+// priorityFor returns the priority of a retry or a drift check of the cluster. The caller must hold clusterSet.mu.
+func (m *managedCluster) priorityFor(reason schedule.Reason) queue.Priority {
+	if reason == schedule.Drift {
+		return max(m.retryPriority, queue.Check)
+	}
+	return m.retryPriority
+}
+
+// queueReconcile merges a request for a reconcile with the queued one, if any. The caller must hold clusterSet.mu.
+func (m *managedCluster) queueReconcile(reason schedule.Reason, priority queue.Priority) {
+	if m.queuedReason == "" || priority < m.queuedPriority {
+		m.queuedPriority = priority
+	}
+
+	// Neither a retry nor a drift check reports a new commit as pending, so they do not replace a stronger reason.
+	queuedIsWeakest := m.queuedReason == "" || m.queuedReason == schedule.Retry
+	if queuedIsWeakest || isFromGit(reason) {
+		m.queuedReason = reason
+	}
+}
+
+// takeNextReconcile removes and returns the reconcile that already has a worker, or else the queued one. The reason is empty if
+// there is neither. The caller must hold clusterSet.mu.
+func (m *managedCluster) takeNextReconcile() (schedule.Reason, queue.Priority) {
+	if reason := m.startedReason; reason != "" {
+		m.startedReason = ""
+		return reason, m.startedPriority
+	}
+
+	reason := m.queuedReason
+	m.queuedReason = ""
+	return reason, m.queuedPriority
 }
 
 // clustersToManage returns the clusters that the units describe, by name. A unit is a folder or file of manifests. It adds the
@@ -125,14 +194,14 @@ func (set *clusterSet) releaseRemoved(managed *managedCluster) {
 	names := slices.Sorted(maps.Keys(set.clusters))
 	set.mu.Unlock()
 
-	set.onHead(head, units, names)
+	set.subscriber.onHead(head, units, names)
 }
 
-// forgetCluster cancels the retries and drift checks of a cluster that is no longer managed, and calls OnRemoved.
+// forgetCluster cancels the retries and drift checks of a cluster that is no longer managed, and tells the subscriber.
 func (set *clusterSet) forgetCluster(name string) {
 	set.schedule.CancelRetry(name)
 	set.scheduleDrift(name, "")
-	set.onRemoved(name)
+	set.subscriber.onRemoved(name)
 }
 
 // replaceClusters replaces the set of managed clusters, and returns the names of those whose manifests are new or changed. A
@@ -180,18 +249,6 @@ func (set *clusterSet) scheduleDrift(cluster, cron string) {
 	}
 }
 
-// snapshotClusters returns the managed clusters by name, and the hash of the commit being applied. The hash is empty until the
-// controller has read a commit.
-func (set *clusterSet) snapshotClusters() (clusters map[string]desired.Cluster, commit string) {
-	set.mu.Lock()
-	defer set.mu.Unlock()
-	clusters = map[string]desired.Cluster{}
-	for name, m := range set.clusters {
-		clusters[name] = m.want
-	}
-	return clusters, set.head.Hash
-}
-
 func (set *clusterSet) isManaged(cluster string) bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()
@@ -205,16 +262,52 @@ func (set *clusterSet) headHash() string {
 	return set.head.Hash
 }
 
-// isRemoved reports whether the manifests of a cluster have left the repository.
-func (set *clusterSet) isRemoved(managed *managedCluster) bool {
-	set.mu.Lock()
-	defer set.mu.Unlock()
-	return set.clusters[managed.want.Name] != managed || errors.Is(managed.skipErr, errManifestGone)
-}
-
 // lastKnownCommit returns the head or, while Git has not been read, the last commit that the cluster was reconciled at.
 func (set *clusterSet) lastKnownCommit(cluster string) string {
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	return cmp.Or(set.head.Hash, set.inventory[cluster].Commit)
+}
+
+// describeMembers returns the clusters for [reporting.Reporter.SetHead]. changed names those that a new head queues, and before and
+// now are its previous and its own rules. The caller must hold set.mu.
+func (set *clusterSet) describeMembers(changed []string, before, now promotion.Rulebook) map[string]reporting.Member {
+	members := map[string]reporting.Member{}
+	for name, managed := range set.clusters {
+		entry := set.inventory[name]
+		members[name] = reporting.Member{
+			Cluster:      &managed.statuses,
+			Unit:         managed.unit,
+			Invalid:      managed.skipErr != nil,
+			Removed:      errors.Is(managed.skipErr, errManifestGone),
+			Changed:      slices.Contains(changed, name),
+			RulesChanged: rulesChangedFor(managed.want.File, before, now),
+			Unfinished:   entry.Files != managed.filesHash || entry.InFlight,
+		}
+	}
+	return members
+}
+
+// rulesChangedFor reports whether two versions of the rules differ for the manifest at path. A change from or to invalid rules
+// affects every manifest, because invalid rules block every cluster.
+func rulesChangedFor(path string, before, now promotion.Rulebook) bool {
+	if before.Text == now.Text {
+		return false
+	}
+	if len(before.Problems) > 0 || len(now.Problems) > 0 {
+		return true
+	}
+	return !before.Rules.EqualForPath(path, now.Rules, path)
+}
+
+// Clusters returns the managed clusters by name, and the hash of the commit being applied. The hash is empty until the
+// controller has read a commit.
+func (c *controller) Clusters() (clusters map[string]desired.Cluster, commit string) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	clusters = map[string]desired.Cluster{}
+	for name, m := range c.set.clusters {
+		clusters[name] = m.want
+	}
+	return clusters, c.set.head.Hash
 }

@@ -1,20 +1,27 @@
 package sync
 
 import (
+	"cmp"
 	"log/slog"
+	"net/url"
 	"os"
+	"path"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 // defaultParallel is the default of [Config.Parallel].
@@ -58,6 +65,49 @@ type Config struct {
 	// Log is required.
 	Log       *slog.Logger
 	Listeners Listeners
+}
+
+// RepositoryConfig names the repository, ref and folder that the service watches, and the credentials for them.
+type RepositoryConfig struct {
+	// Git has the URL and the branch, tag or commit. Its Dir is ignored: the mirrors are in [Config.StateDir].
+	Git gitrepo.Config
+	// TokenFile contains the token for fetches and pushes. If it is empty, the credential of Host is used.
+	TokenFile string
+	// Path is the folder that holds the clusters; empty for the whole repository.
+	Path string
+	Host host.Config
+	// WebhookSecretFile contains the secret that webhooks are signed with. [Config.WebhookAddress] requires it.
+	WebhookSecretFile string
+	// TrustedKeysFile lists the public keys of which one must have signed the head. If it is empty, signatures are not required.
+	TrustedKeysFile string
+}
+
+// branch returns the branch into which pull requests are merged.
+func (c RepositoryConfig) branch() string { return cmp.Or(c.Git.Branch, "main") }
+
+// PullRequestConfig configures the plans of pull requests.
+type PullRequestConfig struct {
+	// PlanForks plans pull requests from forks without waiting for a /quorate plan comment.
+	PlanForks bool
+	// Role and Roles replace those of [Config.Access] for these plans.
+	Role  string
+	Roles map[string]string
+	// MaxAge is the age at which a plan is recomputed even though no change is known. Zero means never.
+	MaxAge time.Duration
+	// MaxClusters is how many clusters one pull request may touch.
+	MaxClusters int
+}
+
+// WebConfig configures the server for the UI, the health probes and the metrics.
+type WebConfig struct {
+	// Address is where to listen, such as ":8081". Empty disables the server.
+	Address string
+	// PublicURL, if set, makes statuses and notifications link to the UI.
+	PublicURL *url.URL
+	// HostNames are the host names that browsers may use in addition to that of PublicURL.
+	HostNames []string
+	// SignIn configures authentication. If it is nil, only the local host may see the UI.
+	SignIn *web.SignIn
 }
 
 // Listeners are callbacks that observe the service. They are called from many goroutines. Each is optional, and none can affect
@@ -107,3 +157,7 @@ func defaultStateDir() string {
 	}
 	return filepath.Join(cache, "quorate")
 }
+
+// normalizePath returns the canonical form of a folder in a repository, which is "" for the root. Replicas must agree on it,
+// because it is part of the name of the leader's lease.
+func normalizePath(folder string) string { return strings.TrimPrefix(path.Clean("/"+folder), "/") }

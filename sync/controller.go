@@ -10,17 +10,17 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reporting"
 	"github.com/quorate/quorate/sync/schedule"
 )
 
@@ -31,67 +31,47 @@ type Repository interface {
 	IsDescendant(commit, older string) (bool, error)
 }
 
-// controllerConfig holds the dependencies and callbacks of a controller.
+// A backend does for the controller whatever needs AWS, the Git host or the election.
+type backend interface {
+	// isActive is called before each poll. While it returns false, the repository is not polled.
+	isActive(context.Context) bool
+	// verifyCommit decides whether a commit may be applied at all.
+	verifyCommit(commit string) (fingerprint string, err error)
+	// checkEnforcement returns why the Git host may not enforce approvals, or the zero condition if it does.
+	checkEnforcement(context.Context) condition.Condition
+	// reconcileAndPublish performs one reconcile.
+	reconcileAndPublish(context.Context, task) reconcile.Result
+	// handBack reports whether a cluster whose manifests were removed may be forgotten.
+	handBack(context.Context, desired.Cluster) bool
+	reporting.Planner
+}
+
+// controllerConfig holds the dependencies of a controller.
 type controllerConfig struct {
 	Repository Repository
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
 	// Shard names this service among several that manage different folders of the repository; empty if there are no others.
 	Shard string
+	// Kops and Validate are optional; see [manifests.Reader].
+	Kops     manifests.Kops
+	Validate desired.ValidateFunc
 
-	Poster commitstatus.Poster
-	// Pending returns the statuses that are still pending, on all commits.
-	Pending func() []commitstatus.Status
-	// Statuses returns the latest status of each context on a commit.
-	Statuses func(commit string) []commitstatus.Status
-	// Auditor, if set, records the outcome of each reconcile.
-	Auditor audit.Recorder
-
-	// Verify decides whether a commit may be applied at all, like [checkout.verifyCommit].
-	Verify func(commit string) (fingerprint string, err error)
-	// LastHead stores a [savedHead].
-	LastHead document
+	// LastHead stores a [savedHead], and Inventory an [inventoryEntry] for each cluster.
+	LastHead, Inventory document
 	// Promotion evaluates the rules in quorate.yaml. Each reconcile asks it whether its plan may proceed.
 	Promotion *promotion.Promotion
-	// CheckEnforcement returns why the Git host may not enforce approvals, or the zero condition if it does.
-	CheckEnforcement func(context.Context) condition.Condition
 
 	Schedule *schedule.Schedule
-	// Inventory saves the list of managed clusters, each with the region and state store where it was last allowed to be
-	// applied.
-	Inventory document
-	// Run performs one reconcile.
-	Run func(context.Context, task) reconcile.Result
+	Queue    *queue.Queue
+	Backend  backend
 
-	// Validate, if set, runs kops to find further problems in manifests that already have an error.
-	Validate desired.ValidateFunc
-	// Expand expands the templates of clusters.
-	Expand templates.ExpandFunc
-	// Schema, if set, finds the fields of manifests that kops does not know.
-	Schema desired.SchemaFunc
-
-	// Plan computes the plan for a cluster without changing anything, like [planning.Planner.Plan].
-	Plan func(ctx context.Context, c desired.Cluster) (planning.Planned, error)
-	// IsHandedBack reports whether a cluster whose manifests were removed may be forgotten, like [Service.isHandedBack].
-	IsHandedBack func(context.Context, desired.Cluster) bool
-	// Queue runs the reconciles.
-	Queue *queue.Queue
-	Log   *slog.Logger
-
-	// OnResult is called after every reconcile, with its trigger. It may be called from several goroutines.
-	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
-	// OnPoll is called with the result of each poll of the repository.
-	OnPoll func(commit string, err error)
-	// OnVerdict is called after each poll that has reached Git.
-	OnVerdict func(context.Context, headVerdict)
-	// OnHead is called when the controller moves to a new commit, its head, or the set of clusters changes. It gets the head, its
-	// manifests by path, and the names of the managed clusters.
-	OnHead func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
-	// OnRemoved is called when a cluster is no longer managed. It must not call the controller.
-	OnRemoved func(cluster string)
-	// Leads reports whether this replica is the active one. It is called before each poll of the repository. While it returns
-	// false, the repository is not polled.
-	Leads func(context.Context) bool
+	// Poster and Auditor are nil for a service that posts no statuses, or writes no audit log.
+	Poster     commitstatus.Poster
+	Posted     reporting.Posted
+	Auditor    audit.Recorder
+	Subscriber subscriber
+	Log        *slog.Logger
 }
 
 // A controller decides when each cluster is reconciled, and runs the reconciles.
@@ -99,48 +79,48 @@ type controller struct {
 	cfg      controllerConfig
 	set      *clusterSet
 	poller   *poller
-	poster   *statusPoster
-	reporter *commitReporter
-	audit    *auditWriter
+	reporter *reporting.Reporter
+	audit    recording.Writer
 	tasks    sync.WaitGroup
 }
 
 func newController(cfg controllerConfig) *controller {
 	c := &controller{
-		cfg:    cfg,
-		set:    loadClusterSet(cfg),
-		poster: &statusPoster{next: cfg.Poster, log: cfg.Log},
-		audit:  &auditWriter{recorder: cfg.Auditor, log: cfg.Log},
+		cfg:   cfg,
+		set:   loadClusterSet(cfg),
+		audit: recording.Writer{Recorder: cfg.Auditor, Log: cfg.Log},
 	}
 
 	reader := &manifests.Reader{
 		Repository: cfg.Repository,
 		Path:       cfg.Path,
 		Validate:   cfg.Validate,
-		Expand:     cfg.Expand,
-		Schema:     cfg.Schema,
+		Expand:     cfg.Kops.Expand,
+		Schema:     cfg.Kops.Schema,
 		Owner:      c.set.ownerUnit,
 		Parallel:   runtime.GOMAXPROCS(0),
 	}
 
-	c.reporter = &commitReporter{
-		cfg:       cfg,
-		set:       c.set,
-		poster:    c.poster,
-		manifests: reader,
-		tasks:     &c.tasks,
-		removing:  map[string]bool{},
-	}
+	c.reporter = reporting.New(reporting.Config{
+		Poster:    cfg.Poster,
+		Posted:    cfg.Posted,
+		Shard:     cfg.Shard,
+		Manifests: reader,
+		Promotion: cfg.Promotion,
+		Auditor:   cfg.Auditor,
+		Planner:   cfg.Backend,
+		Tasks:     &c.tasks,
+		Log:       cfg.Log,
+	})
 	c.poller = &poller{
 		cfg:       cfg,
 		set:       c.set,
-		gate:      loadHeadGate(cfg, c.poster, c.audit),
-		poster:    c.poster,
+		gate:      loadHeadGate(cfg, c.reporter, c.audit),
 		reporter:  c.reporter,
 		manifests: reader,
 		repoManifests: &manifests.Reader{
 			Repository: cfg.Repository,
-			Expand:     cfg.Expand,
+			Expand:     cfg.Kops.Expand,
 			Owner:      reader.Owner,
 			Parallel:   reader.Parallel,
 		},
@@ -190,11 +170,11 @@ func isFromGit(reason schedule.Reason) bool {
 // pollAndEnqueue polls the repository, and queues a reconcile of each cluster whose manifests have changed. Until it has a commit
 // to apply, it only checks and repairs the clusters of the saved list.
 func (c *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason) {
-	if ctx.Err() != nil || !c.cfg.Leads(ctx) {
+	if ctx.Err() != nil || !c.cfg.Backend.isActive(ctx) {
 		return
 	}
 
-	c.flushAuditLog(ctx)
+	c.FlushAuditLog(ctx)
 	isFirstPoll := c.set.headHash() == ""
 
 	changed, pollErr := c.poller.poll(ctx)
@@ -219,7 +199,7 @@ func (c *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason)
 	head := c.set.head.Hash
 	c.set.mu.Unlock()
 
-	c.cfg.OnPoll(head, pollErr)
+	c.cfg.Subscriber.onPoll(head, pollErr)
 }
 
 var errNoCommit = errors.New("the head of the branch was not accepted; see its commit status")
@@ -256,6 +236,20 @@ func (c *controller) enqueueByName(ctx context.Context, name string, reason sche
 	defer c.set.mu.Unlock()
 	if managed, known := c.set.clusters[name]; known {
 		c.enqueue(ctx, managed, reason, managed.priorityFor(reason))
+	}
+}
+
+// Requeue queues a retry of the named cluster, for a watcher that has seen a reason for one.
+func (c *controller) Requeue(ctx context.Context, cluster string) {
+	c.enqueueByName(ctx, cluster, schedule.Retry)
+}
+
+// reconcileNow queues a reconcile ahead of new commits and drift checks, because a repair may be due.
+func (c *controller) reconcileNow(ctx context.Context, cluster string) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	if managed := c.set.clusters[cluster]; managed != nil && ctx.Err() == nil {
+		c.enqueue(ctx, managed, schedule.Retry, queue.Rollout)
 	}
 }
 
@@ -299,4 +293,9 @@ func (c *controller) runQueued(ctx context.Context, managed *managedCluster) {
 	if !managed.running {
 		c.tasks.Done()
 	}
+}
+
+// FlushAuditLog pushes, in the background, the audit records that could not be pushed earlier.
+func (c *controller) FlushAuditLog(ctx context.Context) {
+	c.tasks.Go(func() { c.audit.Flush(ctx) })
 }

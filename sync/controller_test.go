@@ -142,30 +142,57 @@ func (env *testEnv) config(t *testing.T, sched *schedule.Schedule) controllerCon
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	return withStandaloneDefaults(controllerConfig{
-		Repository: &env.branch, Poster: &env.poster, Pending: env.poster.pending, Statuses: env.poster.statuses, Schedule: sched, Run: env.run, Inventory: &env.inventory, Plan: env.plan, Log: log,
+		Repository: &env.branch, Poster: &env.poster, Posted: &env.poster, Schedule: sched, Inventory: &env.inventory, Log: log,
+		Backend:   &fakeBackend{run: env.run, plan: env.plan},
 		Promotion: promotion.New(promotion.Config{History: &env.branch, State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
 	})
 }
 
-// withStandaloneDefaults configures a controller that is always the leader, has its own queue, and has no-op callbacks.
+// withStandaloneDefaults gives a controller its own queue and documents, and a subscriber that does nothing.
 func withStandaloneDefaults(cfg controllerConfig) controllerConfig {
-	cfg.Queue, cfg.Leads = queue.New(4), func(context.Context) bool { return true }
-	cfg.Verify = func(string) (string, error) { return "", nil }
+	cfg.Queue = queue.New(4)
 	cfg.LastHead = &memoryDocument{}
-	cfg.OnRemoved = func(string) {}
-	cfg.IsHandedBack = func(context.Context, desired.Cluster) bool { return true }
-	cfg.OnVerdict = func(context.Context, headVerdict) {}
-	cfg.OnPoll = func(string, error) {}
-	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit, []string) {}
-	if cfg.Statuses == nil {
-		cfg.Statuses = func(string) []commitstatus.Status { return nil }
-	}
+	cfg.Subscriber = idleSubscriber{}
 	if cfg.Inventory == nil {
 		cfg.Inventory = &memoryDocument{}
 	}
-	cfg.OnResult = func(schedule.Reason, desired.Cluster, reconcile.Result) {}
 	return cfg
 }
+
+// fakeBackend is always the leader, and hands every removed cluster back. Without verify, it trusts every commit.
+type fakeBackend struct {
+	run        func(context.Context, task) reconcile.Result
+	plan       func(context.Context, desired.Cluster) (planning.Planned, error)
+	verify     func(commit string) (string, error)
+	unenforced condition.Condition
+}
+
+func (*fakeBackend) isActive(context.Context) bool                          { return true }
+func (*fakeBackend) handBack(context.Context, desired.Cluster) bool         { return true }
+func (b *fakeBackend) checkEnforcement(context.Context) condition.Condition { return b.unenforced }
+
+func (b *fakeBackend) reconcileAndPublish(ctx context.Context, t task) reconcile.Result {
+	return b.run(ctx, t)
+}
+
+func (b *fakeBackend) Plan(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
+	return b.plan(ctx, c)
+}
+
+func (b *fakeBackend) verifyCommit(commit string) (string, error) {
+	if b.verify == nil {
+		return "", nil
+	}
+	return b.verify(commit)
+}
+
+type idleSubscriber struct{}
+
+func (idleSubscriber) onPoll(string, error)                                        {}
+func (idleSubscriber) onVerdict(context.Context, headVerdict)                      {}
+func (idleSubscriber) onHead(gitrepo.Commit, map[string]manifests.Unit, []string)  {}
+func (idleSubscriber) onRemoved(string)                                            {}
+func (idleSubscriber) onResult(schedule.Reason, desired.Cluster, reconcile.Result) {}
 
 type memoryDocument struct{ data []byte }
 
@@ -661,8 +688,8 @@ func TestShutdownDoesNotOverwriteASuccess(t *testing.T) {
 	}
 }
 
-// pending returns the pending statuses that no later status has replaced.
-func (p *fakePoster) pending() []commitstatus.Status {
+// Pending returns the pending statuses that no later status has replaced.
+func (p *fakePoster) Pending() []commitstatus.Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var all []commitstatus.Status
@@ -694,7 +721,7 @@ func TestNoCommitStaysPending(t *testing.T) {
 		env.mu.Unlock()
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if left := env.poster.pending(); len(left) > 0 {
+		if left := env.poster.Pending(); len(left) > 0 {
 			t.Errorf("statuses still pending = %+v, want none", left)
 		}
 		var got []string
@@ -724,7 +751,7 @@ func TestNoCommitStaysPendingAfterItsManifestIsRemoved(t *testing.T) {
 		env.branch.push("b", nil)
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if left := env.poster.pending(); len(left) > 0 {
+		if left := env.poster.Pending(); len(left) > 0 {
 			t.Errorf("statuses still pending = %+v, want none", left)
 		}
 		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "nothing is destroyed") {

@@ -1,7 +1,6 @@
 package sync
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,7 +12,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -90,7 +89,7 @@ func TestDriftCorrectionIsAuditedWithTheDriftTrigger(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				planned := planning.Planned{Drift: c.report, Steps: steps}
-				if record := newStartRecord(built(reconcile.Result{Planned: planned}), "a"); record.Trigger != c.startTrigger {
+				if record := recording.NewStartRecord(built(reconcile.Result{Planned: planned}), "a"); record.Trigger != c.startTrigger {
 					t.Errorf("the start record has the wrong trigger: %+v", record)
 				}
 				recorder := &fakeAuditor{}
@@ -120,40 +119,4 @@ func TestClusterDriftScheduleOverridesTheGlobalOne(t *testing.T) {
 		expectRunsAfter(t, env, 15*time.Minute, "a one.example.com")
 		expectRunsAfter(t, env, 46*time.Minute, "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a own.example.com")
 	})
-}
-
-func TestOnlyCorrectedDriftIsAuditedWithItsValuesAndItsCause(t *testing.T) {
-	written := topology.Ref{Kind: topology.KindSubnet, Name: "a"}
-	waiting := topology.Ref{Kind: topology.KindSubnet, Name: "b"}
-
-	var result reconcile.Result
-	result.Report.Outcomes = []apply.Outcome{{Ref: written, State: apply.Done, Acted: true}, {Ref: waiting, State: apply.Waiting}}
-	result.Planned.Drift = &drift.Report{Findings: []drift.Finding{
-		{
-			Ref:   written,
-			Path:  "dns64",
-			Have:  "true",
-			Want:  "false",
-			Mode:  desired.FixDrift,
-			Event: &drift.Event{By: "user/carl", Call: "ModifySubnetAttribute"},
-		},
-		{Ref: written, Path: "tags.password", Have: "hunter2", Mode: desired.FixDrift},
-		{Ref: written, Path: "tags.team", Mode: desired.ReportDrift},
-		{Ref: waiting, Path: "dns64", Have: "true", Want: "false", Mode: desired.FixDrift},
-	}}
-
-	want := []audit.Drift{
-		{
-			Resource: "subnet/a",
-			Field:    "dns64",
-			Found:    "true",
-			Wanted:   "false",
-			By:       "user/carl",
-			Call:     "ModifySubnetAttribute",
-		},
-		{Resource: "subnet/a", Field: "tags.password", Found: "(not shown)"},
-	}
-	if record, _ := buildAuditRecord(built(result)); !slices.Equal(record.Drift, want) {
-		t.Errorf("Drift = %+v, want %+v", record.Drift, want)
-	}
 }

@@ -2,18 +2,17 @@ package sync
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/reporting"
 )
-
-const repositoryName = status.RepositoryName
 
 // The contexts of the commit statuses about the signature of the head, and about a force push.
 const (
@@ -31,12 +30,9 @@ type refusal struct{ commit, cause string }
 
 // A headGate checks the signature and the history of each new head of the branch.
 type headGate struct {
-	repository Repository
-	verify     func(commit string) (fingerprint string, err error)
-	saved      document
-	poster     *statusPoster
-	audit      *auditWriter
-	log        *slog.Logger
+	cfg      controllerConfig
+	reporter *reporting.Reporter
+	audit    recording.Writer
 
 	mu       sync.Mutex
 	lastHead savedHead
@@ -44,17 +40,10 @@ type headGate struct {
 }
 
 // loadHeadGate reads the last accepted head, and logs a failure.
-func loadHeadGate(cfg controllerConfig, poster *statusPoster, writer *auditWriter) *headGate {
-	g := &headGate{
-		repository: cfg.Repository,
-		verify:     cfg.Verify,
-		saved:      cfg.LastHead,
-		poster:     poster,
-		audit:      writer,
-		log:        cfg.Log,
-	}
-	if err := g.saved.Load(&g.lastHead); err != nil {
-		g.log.Warn("cannot read the last accepted commit", "error", err)
+func loadHeadGate(cfg controllerConfig, reporter *reporting.Reporter, writer recording.Writer) *headGate {
+	g := &headGate{cfg: cfg, reporter: reporter, audit: writer}
+	if err := g.cfg.LastHead.Load(&g.lastHead); err != nil {
+		g.cfg.Log.Warn("cannot read the last accepted commit", "error", err)
 	}
 	return g
 }
@@ -68,7 +57,7 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit) (next git
 		g.reportForcePush(ctx, head, last)
 	}
 
-	fingerprint, err := g.verify(head.Hash)
+	fingerprint, err := g.cfg.Backend.verifyCommit(head.Hash)
 	if err != nil {
 		why := apply.ReasonOf(err)
 		g.refuseHead(ctx, head, why)
@@ -77,7 +66,7 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit) (next git
 
 	// There is no fingerprint if signatures are not required.
 	if fingerprint != "" {
-		g.poster.postStatus(ctx, commitstatus.Status{
+		g.reporter.Post(ctx, commitstatus.Status{
 			Commit:      head.Hash,
 			Context:     signaturesContext,
 			State:       commitstatus.Success,
@@ -105,7 +94,7 @@ func (g *headGate) lastTrusted() gitrepo.Commit {
 	if last == "" {
 		return gitrepo.Commit{}
 	}
-	if _, err := g.verify(last); err != nil {
+	if _, err := g.cfg.Backend.verifyCommit(last); err != nil {
 		return gitrepo.Commit{}
 	}
 	return gitrepo.Commit{Hash: last}
@@ -117,8 +106,8 @@ func (g *headGate) saveHead(commit string) {
 	defer g.mu.Unlock()
 	g.refused = refusal{}
 	g.lastHead.Commit = commit
-	if err := g.saved.SaveBatched(&g.mu, func() any { return g.lastHead }); err != nil {
-		g.log.Warn("cannot save the last accepted commit", "error", err)
+	if err := g.cfg.LastHead.SaveBatched(&g.mu, func() any { return g.lastHead }); err != nil {
+		g.cfg.Log.Warn("cannot save the last accepted commit", "error", err)
 	}
 }
 
@@ -136,9 +125,9 @@ func (g *headGate) refuseHead(ctx context.Context, head gitrepo.Commit, why cond
 		return
 	}
 
-	g.log.Error("the head of the branch is not applied", "head", head.Hash, "reason", why.Cause())
-	g.poster.postFailure(ctx, head.Hash, signaturesContext, commitstatus.Failure, why.Prefix("not applied: "))
-	g.audit.auditPush(ctx, head, audit.Refused, why)
+	g.cfg.Log.Error("the head of the branch is not applied", "head", head.Hash, "reason", why.Cause())
+	g.reporter.PostFailure(ctx, head.Hash, signaturesContext, commitstatus.Failure, why.Prefix("not applied: "))
+	g.audit.RecordPush(ctx, head, audit.Refused, why)
 }
 
 // isRefused reports whether the commit is a head that is not applied because of its signature.
@@ -158,7 +147,7 @@ func (g *headGate) findDroppedHead(head gitrepo.Commit, last string) string {
 		return ""
 	}
 
-	containsLast, err := g.repository.IsDescendant(head.Hash, last)
+	containsLast, err := g.cfg.Repository.IsDescendant(head.Hash, last)
 	if err != nil {
 		return "" // the mirror is damaged, and the next poll recreates it
 	}
@@ -176,8 +165,8 @@ func (g *headGate) reportForcePush(ctx context.Context, head gitrepo.Commit, las
 		return
 	}
 
-	g.log.Warn("the branch was force-pushed", "was", dropped, "is", head.Hash)
-	why := condition.Of(condition.BranchRewritten, "commit", shortHash(dropped))
-	g.poster.postFailure(ctx, head.Hash, historyContext, commitstatus.Failure, why)
-	g.audit.auditPush(ctx, head, audit.Noticed, why)
+	g.cfg.Log.Warn("the branch was force-pushed", "was", dropped, "is", head.Hash)
+	why := condition.Of(condition.BranchRewritten, "commit", printable.ShortHash(dropped))
+	g.reporter.PostFailure(ctx, head.Hash, historyContext, commitstatus.Failure, why)
+	g.audit.RecordPush(ctx, head, audit.Noticed, why)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // branchWithAncestry maps the first letter of a commit to those of its ancestors.
@@ -54,7 +55,7 @@ func TestWhichHeadIsApplied(t *testing.T) {
 				cfg.Auditor = auditor
 				cfg.Repository = branchWithAncestry{&env.branch, map[string]string{"b": "a", "c": "ab"}}
 				var current step
-				cfg.Verify = func(commit string) (string, error) {
+				cfg.Backend.(*fakeBackend).verify = func(commit string) (string, error) {
 					if !strings.Contains(current.signed, commit[:1]) {
 						return "", condition.Fail(condition.Of(condition.CommitUnsigned, "commit", commit))
 					}
@@ -74,7 +75,7 @@ func TestWhichHeadIsApplied(t *testing.T) {
 					runs := strings.TrimSuffix(strings.Join(env.takeRuns(), ", "), " one.example.com")
 					var audited []string
 					for _, r := range auditor.records {
-						if r.Cluster == repositoryName {
+						if r.Cluster == status.RepositoryName {
 							audited = append(audited, r.Code)
 						}
 					}

@@ -1,10 +1,9 @@
 package sync
 
 import (
-	"maps"
-
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -30,18 +29,9 @@ type inventoryEntry struct {
 	VerifyBackups bool `json:"verifyBackups,omitempty"`
 }
 
-// clusterAt returns a cluster with only the fields that are needed to find its lock and its saved settings in the state store.
-func clusterAt(l leader.Location) desired.Cluster {
-	return desired.Cluster{Name: l.Cluster, Region: l.Region, ConfigBase: l.ConfigBase}
-}
-
-func locationOf(c desired.Cluster) leader.Location {
-	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
-}
-
 // toCluster returns a cluster with only the entry's location and drift schedule.
 func (e inventoryEntry) toCluster() desired.Cluster {
-	c := clusterAt(e.Location)
+	c := e.ToCluster()
 	c.Policy.DriftSchedule = e.DriftSchedule
 	return c
 }
@@ -61,7 +51,10 @@ func (set *clusterSet) saveInventory() {
 }
 
 // recordAccepted updates a cluster's inventory entry after a reconcile. An existing entry is replaced only if the manifests were
-// allowed to proceed, so that a typo in the region or state store does not lose track of the cluster.
+// allowed to proceed, so that a typo does not lose track of the cluster.
+//
+// Say that a commit changes the state store from s3://prod to s3://prdo, and is refused. If the entry followed it, the service would
+// search s3://prdo for the lease and the settings, find no cluster there, and leave a failed control-plane node unrepaired.
 func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result reconcile.Result) {
 	set.mu.Lock()
 	defer set.mu.Unlock()
@@ -77,7 +70,7 @@ func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result re
 	switch {
 	case hasValidManifests && (accepted || isFirstEntry):
 		set.inventory[name] = inventoryEntry{
-			Location:      locationOf(t.cluster),
+			Location:      leader.LocationOf(t.cluster),
 			Commit:        t.commit,
 			Unit:          managed.unit,
 			DriftSchedule: t.cluster.Policy.DriftSchedule,
@@ -120,16 +113,9 @@ func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
 	set.mu.Unlock()
 
 	if len(added) > 0 {
-		set.onHead(gitrepo.Commit{}, nil, added)
+		set.subscriber.onHead(gitrepo.Commit{}, nil, added)
 	}
 	return added
-}
-
-// acceptedClusters returns a copy of the saved list of managed clusters, by name, and the hash of the commit being applied.
-func (set *clusterSet) acceptedClusters() (map[string]inventoryEntry, string) {
-	set.mu.Lock()
-	defer set.mu.Unlock()
-	return maps.Clone(set.inventory), set.head.Hash
 }
 
 // probeTargets returns the managed clusters by name, each with only the region and state store that the controller has saved for
@@ -140,7 +126,7 @@ func (set *clusterSet) probeTargets() map[string]desired.Cluster {
 	clusters := map[string]desired.Cluster{}
 	for name := range set.clusters {
 		if entry, accepted := set.inventory[name]; accepted {
-			clusters[name] = clusterAt(entry.Location)
+			clusters[name] = entry.Location.ToCluster()
 		}
 	}
 	return clusters
@@ -150,5 +136,16 @@ func (set *clusterSet) probeTargets() map[string]desired.Cluster {
 func (set *clusterSet) isAcceptedAt(cluster desired.Cluster) bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()
-	return set.inventory[cluster.Name].Location == locationOf(cluster)
+	return set.inventory[cluster.Name].Location == leader.LocationOf(cluster)
+}
+
+// BackupTargets returns the clusters of the inventory by name, and the hash of the commit being applied.
+func (c *controller) BackupTargets() (map[string]backups.Target, string) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	targets := map[string]backups.Target{}
+	for name, entry := range c.set.inventory {
+		targets[name] = backups.Target{Cluster: entry.toCluster(), Verify: entry.VerifyBackups}
+	}
+	return targets, c.set.head.Hash
 }

@@ -31,7 +31,7 @@ func (s *Service) awaitLeadership(ctx context.Context, repo *repository) *leader
 func (r *repository) newClusterPoll() func(context.Context) ([]desired.Cluster, error) {
 	var known []desired.Cluster
 	return func(ctx context.Context) ([]desired.Cluster, error) {
-		clusters, err := r.checkout.trustedClusters(ctx)
+		clusters, err := r.trustedClusters(ctx)
 		if err != nil {
 			return known, err
 		}
@@ -122,21 +122,7 @@ func (r *repository) awaitReadiness(ctx context.Context) {
 // it does not.
 func (r *repository) pollAsLeader(ctx context.Context) ([]desired.Cluster, error) {
 	_, err := r.git.Peek(ctx)
-	return slices.Collect(maps.Values(r.managedClusters())), err
-}
-
-// isActive reports whether this service may poll Git and monitor the clusters.
-func (s *Service) isActive(ctx context.Context) bool {
-	if s.cfg.PlanOnly {
-		return ctx.Err() == nil
-	}
-	return s.elector.IsActive(ctx)
-}
-
-// holdsLeaderLease reports whether this service is the elected leader. It is not if it only plans, or if the leader is unknown.
-func (s *Service) holdsLeaderLease() bool {
-	_, err := s.elector.Lease()
-	return err == nil
+	return slices.Collect(maps.Values(r.ManagedClusters())), err
 }
 
 // findStateStores returns the state stores of all clusters, by URL. If Git is down or no manifests are valid, it tries in turn
@@ -146,9 +132,9 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 	found := map[string]leader.Location{}
 	add := func(location leader.Location) { found[location.Store()] = location }
 
-	clusters, gitErr := r.checkout.trustedClusters(ctx)
+	clusters, gitErr := r.trustedClusters(ctx)
 	for _, cluster := range clusters {
-		add(locationOf(cluster))
+		add(leader.LocationOf(cluster))
 	}
 	if len(found) > 0 {
 		return found, nil
@@ -175,12 +161,20 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 		return found, gitErr
 	}
 
-	earlier, err := r.checkout.lastReadableClusters(ctx)
+	earlier, err := r.lastReadableClusters(ctx)
 	if err != nil { // the head was read, so Git does not count as down
 		r.log.Warn("cannot search earlier commits for state stores", "error", err)
 	}
 	for _, cluster := range earlier {
-		add(locationOf(cluster))
+		add(leader.LocationOf(cluster))
 	}
 	return found, nil
+}
+
+// isActive reports whether this service may poll Git and monitor the clusters.
+func (r *repository) isActive(ctx context.Context) bool {
+	if r.service.cfg.PlanOnly {
+		return ctx.Err() == nil
+	}
+	return r.service.elector.IsActive(ctx)
 }

@@ -79,19 +79,19 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 			term := r.service.elector.Await(t.Context(), leader.Candidacy{
 				Source: r.checkout.sourceID(),
 				Locations: func(context.Context) (map[string]leader.Location, error) {
-					return map[string]leader.Location{locationOf(cluster).Store(): locationOf(cluster)}, nil
+					return map[string]leader.Location{leader.LocationOf(cluster).Store(): leader.LocationOf(cluster)}, nil
 				},
 			})
 			defer term.End(t.Context())
 
 			var got condition.MessageID
-			if held, err := r.leases.acquireLease(t.Context(), cluster, c.commit); err != nil {
+			if held, err := r.leases.Acquire(t.Context(), cluster, c.commit); err != nil {
 				got = apply.ReasonOf(err).MessageID
 			} else {
 				defer held.Release(t.Context())
 			}
 			if got != c.want {
-				t.Errorf("acquireLease() fails with %q, want %q", got, c.want)
+				t.Errorf("Acquire() fails with %q, want %q", got, c.want)
 			}
 		})
 	}

@@ -14,6 +14,10 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
+type hangingSubscriber struct{ idleSubscriber }
+
+func (hangingSubscriber) onVerdict(ctx context.Context, _ headVerdict) { <-ctx.Done() }
+
 func TestWatchdogNamesOnlyTheControllerLoopThatHangs(t *testing.T) {
 	for name, c := range map[string]struct {
 		setUp func(*testEnv, *controllerConfig)
@@ -22,10 +26,10 @@ func TestWatchdogNamesOnlyTheControllerLoopThatHangs(t *testing.T) {
 		"idle":        {func(*testEnv, *controllerConfig) {}, "<nil>"},
 		"Git is down": {func(env *testEnv, _ *controllerConfig) { env.branch.err = errors.New("down") }, "<nil>"},
 		"a poll hangs": {func(_ *testEnv, cfg *controllerConfig) {
-			cfg.OnVerdict = func(ctx context.Context, _ headVerdict) { <-ctx.Done() }
+			cfg.Subscriber = hangingSubscriber{}
 		}, ": poll"},
 		"a reconcile hangs": {func(env *testEnv, cfg *controllerConfig) {
-			cfg.Run = func(ctx context.Context, work task) reconcile.Result {
+			cfg.Backend.(*fakeBackend).run = func(ctx context.Context, work task) reconcile.Result {
 				<-ctx.Done()
 				return env.run(ctx, work)
 			}

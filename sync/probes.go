@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/queue"
-	"github.com/quorate/quorate/sync/schedule"
 )
 
 const (
@@ -42,7 +41,7 @@ func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
 				return
 			}
 			if _, isLate := probing.LoadOrStore(name, true); isLate {
-				r.publisher.expireHealth(ctx, name, staleAfterIntervals*interval)
+				r.publisher.ExpireHealth(ctx, name, staleAfterIntervals*interval)
 				continue
 			}
 
@@ -70,7 +69,7 @@ func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster 
 	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) {
 		return false
 	}
-	observedAt := r.publisher.republish(ctx, cluster.Name)
+	observedAt := r.publisher.Republish(ctx, cluster.Name)
 	if s.access.Now().Sub(observedAt) < interval/3 {
 		return false // a reconcile has just observed it
 	}
@@ -83,7 +82,7 @@ func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster 
 	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) { // a shutdown makes probes fail
 		return false
 	}
-	return r.publisher.setHealth(ctx, cluster.Name, report)
+	return r.publisher.SetHealth(ctx, cluster.Name, report)
 }
 
 // sleepUntil waits until the given time. It returns false if ctx has ended.
@@ -100,13 +99,4 @@ func laterTime(a, b time.Time) time.Time {
 		return a
 	}
 	return b
-}
-
-// reconcileNow queues a reconcile ahead of new commits and drift checks, because a repair may be due.
-func (c *controller) reconcileNow(ctx context.Context, cluster string) {
-	c.set.mu.Lock()
-	defer c.set.mu.Unlock()
-	if managed := c.set.clusters[cluster]; managed != nil && ctx.Err() == nil {
-		c.enqueue(ctx, managed, schedule.Retry, queue.Rollout)
-	}
 }

@@ -10,15 +10,18 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/publishing"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 )
 
-// planCluster computes the plan for a cluster without changing anything.
-func (r *repository) planCluster(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
-	c = r.upgradeSteps.addTo(c)
+// Plan computes the plan for a cluster without changing anything.
+func (r *repository) Plan(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
+	c = r.upgradeSteps.AddTo(c)
 	planner, err := r.service.access.Planner(ctx, c)
 	if err != nil {
 		return planning.Planned{}, err
@@ -35,12 +38,12 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	result := r.reconcileWithClaims(ctx, t)
 	hadLease := result.Mode != input.ModePlanOnly || result.Hold.Is(condition.PlanUnconfirmed)
 
-	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(cluster)
+	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != leader.LocationOf(cluster)
 	isHeldByOther := errors.Is(result.Err, lease.ErrHeld)
 	if locationChanged && !result.Mode.AppliesPlan() && !isHeldByOther {
 		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
 		result = r.reconcileUnderLease(ctx, reconcile.Request{
-			Cluster:   clusterAt(t.accepted),
+			Cluster:   t.accepted.ToCluster(),
 			Skip:      condition.Fail(result.Hold),
 			Unapplied: new(result),
 		})
@@ -53,19 +56,46 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		s.access.Disconnect(cluster.Name)
 	}
 
-	r.auditDriftNews(t, result)
-	r.rollouts.updateRollout(ctx, t, result)
-	result.Status.Operation.HaltedBy = r.rollouts.tracker.FindHaltedCommit(result.Status)
+	r.audit.AppendDrift(cluster.Name, t.commit, result)
+
+	// A shutdown makes probes and steps fail, which says nothing about the cluster. A service that only monitors has old records of
+	// rollouts, which the leader may have ended since.
+	isCanceled := errors.Is(result.Err, context.Canceled)
+	if s.writesAuditLog() && !result.Status.WasCutShort(ctx) && !isCanceled {
+		r.rollouts.Update(ctx, cluster, t.commit, t.skipErr == nil, result.Status)
+	}
+	result.Status.Operation.HaltedBy = r.rollouts.Tracker.FindHaltedCommit(result.Status)
 	if t.monitorOnly {
-		r.rollouts.endRemovedRollouts(t.commit, func(name string) bool { return name == cluster.Name })
+		r.endRemovedRollouts(t.commit, func(name string) bool { return name == cluster.Name })
 	}
 
-	s.notifier.SendCorrection(result.Status)
+	r.notifier.SendCorrection(result.Status)
 	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))
-	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
-		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
+	if ctx.Err() == nil && !isCanceled {
+		r.publishStatus(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
 	}
 	return result
+}
+
+// publishStatus publishes the status of a reconcile. It is stored in the cluster's state store only if the reconcile had the lease.
+func (r *repository) publishStatus(ctx context.Context, t task, current status.Status, hadLease bool) {
+	facts := publishing.Facts{Commit: r.describeCommit(t.commit), MonitorOnly: t.monitorOnly}
+	if t.skipErr == nil {
+		facts.Digest = t.cluster.Digest
+	}
+	if hadLease {
+		facts.Store = leader.LocationOf(t.cluster)
+	}
+	facts.LastChange = r.describeCommit(r.rollouts.Tracker.FindLastChange(current.Name, facts.Digest))
+
+	r.publisher.SetReconciled(ctx, current, facts)
+}
+
+// handBack withdraws this service from a cluster whose manifests were removed, and reports whether the cluster may be forgotten.
+func (r *repository) handBack(ctx context.Context, removed desired.Cluster) bool {
+	r.publisher.Withdraw(ctx, removed) // first, because a cluster that is handed back is forgotten at once
+	r.audit.ReleaseCluster(removed.Name)
+	return r.publisher.IsHandedBack(ctx, removed)
 }
 
 // reconcileWithClaims reserves the S3 folders, names and AWS resources that a cluster's manifests use, and then reconciles it. If
@@ -73,7 +103,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 // region and state store that it had before.
 func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
 	req := reconcile.Request{
-		Cluster:       r.upgradeSteps.addTo(t.cluster),
+		Cluster:       r.upgradeSteps.AddTo(t.cluster),
 		Commit:        t.commit,
 		Skip:          t.skipErr,
 		EtcdCompacted: t.etcdCompacted,
@@ -86,14 +116,14 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 	}
 
 	// The lease would be written to the state store that the manifests name, which may belong to the other cluster.
-	req.Skip = r.reserveClaims(ctx, t.cluster)
-	if req.Skip != nil && t.accepted != locationOf(t.cluster) {
+	req.Skip = r.claims.Reserve(ctx, t.cluster, r.service.surveyClaims)
+	if req.Skip != nil && t.accepted != leader.LocationOf(t.cluster) {
 		return reconcile.NotRun(req.Skip)
 	}
 
 	result := r.reconcileUnderLease(ctx, req)
 	if result.AppliesManifests() {
-		err := r.claims.recordAccepted(t.cluster)
+		err := r.claims.RecordAccepted(t.cluster)
 		r.logUnsavedClaims(err)
 	}
 	return result
@@ -112,14 +142,14 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 		return s.reconciler.Run(ctx, req)
 	}
 
-	held, err := r.leases.acquireLease(ctx, req.Cluster, req.Commit)
+	held, err := r.leases.Acquire(ctx, req.Cluster, req.Commit)
 	if err != nil {
 		req.Skip = err
 		return s.reconciler.Run(ctx, req)
 	}
 	defer func() {
 		isWorking := result.Status.Operation.InFlight && result.Status.Reconcile.Requeue != status.RequeueUnreachable
-		s.releaseLease(ctx, req.Cluster, req.Commit, held, isWorking)
+		r.leases.Release(ctx, req.Cluster, req.Commit, held, isWorking)
 	}()
 
 	req.Lease = held
@@ -137,7 +167,7 @@ func (s *Service) onPlan(p planning.Planned) {
 // onStep shows the outcome of one step of a plan in the UI and logs it. Only finished steps are logged above debug level, because
 // waits are logged once, at the end of the reconcile.
 func (s *Service) onStep(cluster string, outcome apply.Outcome) {
-	s.board.UpdateStep(cluster, auditStepOf(outcome))
+	s.board.UpdateStep(cluster, recording.StepOf(outcome))
 
 	level := slog.LevelDebug
 	if outcome.State == apply.Done && s.repo.Load() != nil { // quorate apply, which has no repository, prints its steps itself
@@ -153,4 +183,12 @@ func (s *Service) onStep(cluster string, outcome apply.Outcome) {
 		"took", outcome.Took,
 	)
 	s.cfg.Listeners.OnStep(cluster, outcome)
+}
+
+// logUnsavedClaims logs an error from saving the registry. A warning is enough, because the claims are still in memory and in the
+// state stores.
+func (r *repository) logUnsavedClaims(err error) {
+	if err != nil {
+		r.log.Warn("cannot save the claims of clusters", "error", err)
+	}
 }

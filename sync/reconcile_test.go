@@ -37,7 +37,7 @@ func TestOnlyTheHeadOfAReachableRepositoryIsConfirmed(t *testing.T) {
 func TestAnotherServiceFindsTheClustersAccountInGit(t *testing.T) {
 	const cluster = "c0.example.com"
 	commits := newTwoCommits(t)
-	err := commits.follow(t, gitrepo.Config{}).auditLog.Record(t.Context(), audit.Record{
+	err := commits.follow(t, gitrepo.Config{}).audit.Record(t.Context(), audit.Record{
 		Cluster:  cluster,
 		Commit:   commits.newer,
 		Identity: &audit.Identity{Account: "111111111111", Region: "us-east-1", VPC: "vpc-1"},

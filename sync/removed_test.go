@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -76,15 +75,5 @@ func TestDeletedClusterStatusListsRetainedResources(t *testing.T) {
 	state, text := statustext.CommitStatus(status.Build(reconcile.Result{Planned: teardownPlan(t)}.StatusInput()), 0)
 	if want := "deleted; 1 snapshot of its etcd volumes is kept; left to you: volume vol-9; remove the folder"; state != commitstatus.Success || text != want {
 		t.Errorf("status = %s: %s; want success with the retained resources", state, text)
-	}
-}
-
-func TestUnobservableClusterIsNotReportedAsDeleted(t *testing.T) {
-	s := newController(controllerConfig{Inventory: &memoryDocument{}, LastHead: &memoryDocument{}, Plan: func(context.Context, desired.Cluster) (planning.Planned, error) {
-		return planning.Planned{}, errors.New("no credentials")
-	}})
-	got := s.reporter.checkDeletion(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}})
-	if got.state != commitstatus.Error || !strings.Contains(got.text, "no credentials") {
-		t.Errorf("status = %s: %s; want an error that mentions the credentials", got.state, got.text)
 	}
 }

@@ -1,77 +1,89 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
-	"log/slog"
+	"io/fs"
+	"maps"
 	"path/filepath"
-	"sync"
+	"strings"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/publishing"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/reporting"
 	"github.com/quorate/quorate/sync/review"
+	"github.com/quorate/quorate/sync/review/proposals"
+	"github.com/quorate/quorate/sync/rollouts"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 // A repository is the watched Git repository, together with the mirrors, outputs and state that the service keeps for it. It is
-// opened anew each time that the service becomes the leader.
+// opened anew each time that the service becomes the leader. It is the controller's [backend] and its [subscriber].
 type repository struct {
-	RepositoryConfig
+	checkout
 	service *Service
-	log     *slog.Logger
 	session *state.Session
 
-	git       *gitrepo.Repo
-	host      host.Host
-	batches   *batch.Window
-	spool     *commitstatus.Spool
-	auditLog  *audit.Log
-	rollouts  *rolloutPublisher
-	checkout  *checkout
-	leases    *leaseKeeper
 	lastHead  *state.Document
-	schedule  *schedule.Schedule
 	inventory *state.Document
-	claims    *claimRegistry
+	claims    *identity.Registry
+	leases    *leader.ClusterLeases
+	schedule  *schedule.Schedule
 	promotion *promotion.Promotion
 
-	// controller points to nil until the repository runs.
-	controller atomic.Pointer[controller]
-	// pauseChanged makes the service read immediately which clusters are paused.
-	// checkedCommit is the commit of the latest drift check, until its statuses have been compared with those of the Git host.
-	checkedCommit atomic.Pointer[string]
-	pauseChanged  chan struct{}
-	publisher     *publisher
+	host      host.Host
+	spool     *commitstatus.Spool
+	outbox    *reporting.Outbox
+	audit     *recording.Appender
+	notifier  *notify.Notifier
+	publisher *publishing.Publisher
+	rollouts  *rollouts.Publisher
 
 	reviews      *review.Service
-	upgradeSteps *upgradeSteps
-	// lastLiveFacts maps a cluster name to a planning.LiveFacts with the control-plane status that its last reconcile observed,
-	// for the plans of pull requests.
-	lastLiveFacts sync.Map
+	proposals    *proposals.Planner
+	upgradeSteps *proposals.UpgradeSteps
+
+	// controller points to nil until the repository runs. runContext then ends with the term; it is for work that outlives the poll
+	// or the reconcile that starts it.
+	controller atomic.Pointer[controller]
+	runContext context.Context
+	// pauseChanged makes the service read immediately which clusters are paused.
+	pauseChanged chan struct{}
 }
 
 // openRepository opens the repository and its state documents, without contacting the Git remote.
 func (s *Service) openRepository(session *state.Session) (*repository, error) {
 	r := &repository{
-		RepositoryConfig: s.cfg.Repository,
-		service:          s,
-		log:              s.log,
-		session:          session,
-		pauseChanged:     make(chan struct{}, 1),
+		checkout:     checkout{RepositoryConfig: s.cfg.Repository, log: s.log},
+		service:      s,
+		session:      session,
+		pauseChanged: make(chan struct{}, 1),
 	}
 	r.Git.Dir = filepath.Join(s.cfg.StateDir, "git")
 	r.Path = normalizePath(r.Path)
-	r.publisher = newPublisher(r)
 
 	if err := configureGitAuth(&r.RepositoryConfig); err != nil {
 		return nil, fmt.Errorf("choose the credentials for Git: %w", err)
@@ -82,29 +94,24 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 		}
 	}
 
-	// The rules need the mirror, and the outputs need both.
-	if err := r.openInputs(); err != nil {
-		return nil, err
-	}
-	if err := r.openPromotion(); err != nil {
-		return nil, err
-	}
-	if err := r.openOutputs(); err != nil {
-		return nil, err
+	// Each part needs some of those before it.
+	for _, open := range []func() error{r.openInputs, r.openNotifier, r.openOutputs, r.openPullRequests} {
+		if err := open(); err != nil {
+			return nil, err
+		}
 	}
 	return r, nil
 }
 
-// openInputs opens the mirror, the last accepted head, the saved clusters with their claims, and the schedule.
+// openInputs opens the mirror, the last accepted head, the saved clusters with their claims, the rules and the schedule.
 func (r *repository) openInputs() (err error) {
 	if r.git, err = gitrepo.Open(r.Git); err != nil {
 		return err
 	}
-	r.checkout = &checkout{RepositoryConfig: r.RepositoryConfig, git: r.git, log: r.log}
-	r.leases = &leaseKeeper{service: r.service, checkout: r.checkout}
+	r.leases = &leader.ClusterLeases{Elector: r.service.elector, Access: r.service.access, History: r.git, Source: r.sourceID()}
 
 	// The documents are named after the first six bytes of this hash, so that each repository, ref and folder has its own.
-	source := sha256.Sum256([]byte(r.checkout.sourceID()))
+	source := sha256.Sum256([]byte(r.sourceID()))
 	if r.lastHead, err = r.session.Open(fmt.Sprintf("head-%.6x.json", source)); err != nil {
 		return err
 	}
@@ -116,17 +123,52 @@ func (r *repository) openInputs() (err error) {
 	if err != nil {
 		return err
 	}
-	if r.claims, err = openClaimRegistry(claims); err != nil {
+	if r.claims, err = identity.OpenRegistry(claims); err != nil {
 		return err
 	}
+
+	progress, err := r.session.Open("promotion.json")
+	if err != nil {
+		return err
+	}
+	r.promotion = promotion.New(promotion.Config{History: r.git, State: progress, Log: r.log})
 
 	r.schedule, err = schedule.New(r.service.cfg.Schedule)
 	return err
 }
 
-// openOutputs opens what the service writes to: the Git host, the queue of commit statuses, the audit log, the
-// progress records of changes and the pull request planner.
+// openNotifier opens the queue of notifications. Nothing is sent until it runs.
+func (r *repository) openNotifier() error {
+	s := r.service
+	doc, err := r.session.Open("notifications.json")
+	if err != nil {
+		return err
+	}
+
+	// No leader takes over the queue of a service that only monitors, so that one delivers it to the end.
+	isDeposed := s.elector.IsDeposed
+	if s.elector.OnlyMonitors() {
+		isDeposed = nil
+	}
+
+	cfg := notify.Config{
+		Reread:      s.receivers.NewReader(isDeposed),
+		Environment: r.promotion.EnvironmentOf,
+		State:       doc,
+		OnResult:    s.metrics.RecordNotification,
+		Rollout:     s.latestRollout,
+		Log:         r.log,
+	}
+	if public := s.cfg.Web.PublicURL; public != nil {
+		cfg.PageURL = func(cluster, commit string) string { return web.CommitPageURL(public, cluster, commit) }
+	}
+	r.notifier = notify.New(cfg)
+	return nil
+}
+
+// openOutputs opens what the service writes to: the Git host, the queue of commit statuses, the audit log and the published status.
 func (r *repository) openOutputs() (err error) {
+	s := r.service
 	if r.host, err = openHost(r.RepositoryConfig, commitstatus.NewNotes(r.git), r.log); err != nil {
 		return err
 	}
@@ -135,23 +177,47 @@ func (r *repository) openOutputs() (err error) {
 	if err != nil {
 		return err
 	}
-	if r.spool, err = commitstatus.NewSpool(doc, r.newStatusPoster()); err != nil {
+	if r.spool, err = commitstatus.NewSpool(doc, host.PosterWhileLeading(r.host, commitstatus.NewNotes(r.git), s.elector)); err != nil {
 		return err
 	}
-	r.batches = batch.NewWindow()
-	r.spool.Window = r.batches
+	batches := batch.NewWindow()
+	r.spool.Window = batches
 
-	if r.auditLog, err = r.openAuditLog(); err != nil {
+	auditLog, err := r.openAuditLog(batches)
+	if err != nil {
 		return err
 	}
-	if err := r.openRollouts(); err != nil {
-		return err
+	r.audit = recording.NewAppender(auditLog, s.writesAuditLog, r.log)
+
+	r.outbox = &reporting.Outbox{
+		Batches:  batches,
+		Spool:    r.spool,
+		AuditLog: auditLog,
+		Host:     r.host,
+		Elector:  s.elector,
+		Poll:     s.cfg.Schedule.Poll,
+		PlanOnly: s.cfg.PlanOnly,
+		Log:      r.log,
 	}
-	r.reviews, err = r.openReviews()
-	return err
+
+	self := status.Service{State: status.ServiceRunning, Host: access.Identity("quorate run").Host, Source: strings.TrimSpace(r.sourceID())}
+	if s.cfg.PlanOnly {
+		self.State = status.ServicePlanOnly
+	}
+	r.publisher = publishing.New(publishing.Config{
+		Board:    s.board,
+		Metrics:  s.metrics,
+		Notifier: r.notifier,
+		Audit:    r.audit,
+		Log:      r.log,
+		Access:   s.access,
+		Elector:  s.elector,
+		Service:  self,
+	})
+	return nil
 }
 
-func (r *repository) openAuditLog() (*audit.Log, error) {
+func (r *repository) openAuditLog(batches *batch.Window) (*audit.Log, error) {
 	by := access.Identity("quorate run")
 	doc, err := r.session.Open("audit.json")
 	if err != nil {
@@ -160,34 +226,183 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 
 	return audit.Open(audit.Config{
 		State:   doc,
-		Window:  r.batches,
+		Window:  batches,
 		Log:     r.log,
 		Version: r.service.cfg.Version,
 		Holder:  fmt.Sprintf("%s/%d", by.Host, by.Process),
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
-		OnPush:   r.reportAuditPush,
-		OnReport: r.publishAuditReport,
+		OnPush:   func(pending int, err error) { r.publisher.SetAuditPush(pending, err) },
+		OnReport: func(report audit.Record) { r.publisher.SendAuditReport(report) },
 	})
 }
 
-// openPromotion opens the evaluator of quorate.yaml.
-func (r *repository) openPromotion() error {
-	doc, err := r.session.Open("promotion.json")
+// writesAuditLog reports whether this service writes the audit log. One that only plans or monitors has nothing to record.
+func (s *Service) writesAuditLog() bool { return !s.cfg.PlanOnly && !s.elector.OnlyMonitors() }
+
+// newAuditRecorder returns a recorder that writes to the audit log and to the UI, or nil if the service writes no audit log.
+func (r *repository) newAuditRecorder() audit.Recorder {
+	if !r.service.writesAuditLog() {
+		return nil
+	}
+
+	subjectOf := func(commit string) string { return r.describeCommit(commit).Subject }
+	return recording.WithRollouts(r.service.board.WrapRecorder(r.audit.Log, subjectOf), r.rollouts.Tracker)
+}
+
+// openPullRequests opens the records of rollouts and the reviews of pull requests. They need each other: a rollout names the reviewers
+// whose approvals counted, and a merged pull request shows its rollout.
+func (r *repository) openPullRequests() error {
+	doc, err := r.session.Open("shown-plans.json")
 	if err != nil {
 		return err
 	}
-	r.promotion = promotion.New(promotion.Config{History: r.git, State: doc, Log: r.log})
+	shown, err := review.OpenShownPlans(doc)
+	if err != nil {
+		return err
+	}
+
+	if err := r.openRollouts(shown); err != nil {
+		return err
+	}
+	return r.openReviews(shown)
+}
+
+// openRollouts opens the records of rollouts. Each change of a record updates the UI, and the comment on the merged pull request.
+func (r *repository) openRollouts(approvals rollouts.Approvals) error {
+	doc, err := r.session.Open("rollouts.json")
+	if err != nil {
+		return err
+	}
+
+	tracker := rollouts.Open(doc, r.log, func(cluster string, records []rollouts.Record) {
+		r.service.board.SetRollouts(cluster, records)
+		if host.HasPullRequests(r.host) {
+			r.reviews.RolloutChanged()
+		}
+	})
+	r.rollouts = &rollouts.Publisher{
+		Tracker:   tracker,
+		Changelog: &changelog.Reader{Repository: r.git, Units: r.readUnits},
+		Host:      r.host,
+		Branch:    r.branch(),
+		Approvals: approvals,
+		AuditLog:  r.audit,
+		Notifier:  r.notifier,
+		Log:       r.log,
+	}
 	return nil
 }
 
-// managedClusters returns the clusters that the controller reconciles, by name. It returns nil before the controller runs.
-func (r *repository) managedClusters() map[string]desired.Cluster {
+// readUnits reads the manifests of a commit with the controller's reader, which has most of them in its cache.
+func (r *repository) readUnits(commit string) (map[string]manifests.Unit, error) {
 	ctrl := r.controller.Load()
 	if ctrl == nil {
+		return nil, errors.New("the repository has not been polled yet")
+	}
+
+	store := r.promotion.CurrentRulebook().Rules.StateStore
+	return ctrl.poller.manifests.AtWith(commit, store, manifests.Kops{Expand: ctrl.cfg.Kops.Expand})
+}
+
+// latestRollout returns the newest rollout record of a cluster, or a zero record if it has none.
+func (s *Service) latestRollout(cluster string) rollouts.Record {
+	repo, _ := s.findCluster(cluster)
+	if repo == nil {
+		return rollouts.Record{}
+	}
+	record, _ := repo.rollouts.Tracker.Latest(cluster)
+	return record.WithEarlier().Attributed()
+}
+
+// openReviews opens the pull request planner. Pull requests are fetched into a separate mirror, from which nothing is ever
+// applied.
+func (r *repository) openReviews(shown *review.ShownPlans) error {
+	s := r.service
+	mirror, err := r.git.OpenPullMirror(filepath.Join(s.cfg.StateDir, "proposals"), r.Path)
+	if err != nil {
+		return fmt.Errorf("open the mirror for pull requests: %w", err)
+	}
+
+	doc, err := r.session.Open("upgrade-steps.json")
+	if err != nil {
+		return err
+	}
+	if r.upgradeSteps, err = proposals.OpenUpgradeSteps(doc); err != nil {
+		return err
+	}
+
+	provider := s.pullRequestAccess()
+	r.proposals = &proposals.Planner{
+		Access:       provider,
+		MergedAccess: s.access,
+		Clusters:     r,
+		Claims:       r.claims,
+		UpgradeSteps: r.upgradeSteps,
+		Prices:       s.cfg.Prices,
+	}
+
+	cfg := s.cfg.PullRequests
+	r.reviews = review.New(review.Config{
+		Host:       host.WithShard(host.WhileLeading(r.host, s.elector), s.cfg.Shard),
+		Shard:      s.cfg.Shard,
+		Repository: mirror,
+		Path:       r.Path,
+		Branch:     r.branch(),
+		Poster:     r.spool,
+		Kops: func(ctx context.Context) manifests.Kops {
+			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
+		},
+		Plan:            r.proposals.Plan,
+		CheckManaged:    r.proposals.CheckManaged,
+		ListClusters:    r.promotion.ListClusters,
+		Owner:           r.ownerUnit,
+		Shown:           shown,
+		PublishPlan:     s.publishPlan,
+		PendingStatuses: r.spool.Pending,
+		FailedStatuses:  r.spool.FailedMergeChecks,
+		FindPipeline:    host.NewPipelineFinder(r.host),
+		OnHealth:        r.publisher.SetReviewHealth,
+		Rollouts:        review.Rollouts{Tracker: r.rollouts.Tracker, FindPullRequests: r.rollouts.FindPullRequests, Status: s.board.Status},
+		Rules:           func(commit string) []desired.Problem { return validateRules(mirror, commit) },
+		PlanForks:       cfg.PlanForks,
+		NoSandbox:       kopsbin.CheckSandbox(),
+		MaxAge:          cfg.MaxAge,
+		Poll:            s.cfg.Schedule.Poll,
+		MaxClusters:     cfg.MaxClusters,
+		Parallel:        s.cfg.Parallel,
+		Log:             r.log,
+	})
+	return nil
+}
+
+// pullRequestAccess returns the AWS access for the plans of pull requests. It is read-only, and cannot reach Kubernetes.
+func (s *Service) pullRequestAccess() *access.Provider {
+	own := s.cfg.Access
+	roles := map[string]string{}
+	maps.Copy(roles, own.Roles)
+	maps.Copy(roles, s.cfg.PullRequests.Roles)
+
+	return s.access.Derive(access.Config{
+		Role:        cmp.Or(s.cfg.PullRequests.Role, own.Role),
+		Roles:       roles,
+		ExternalID:  own.ExternalID,
+		ExternalIDs: own.ExternalIDs,
+		Environment: own.Environment,
+		ReadOnly:    true,
+	})
+}
+
+// validateRules returns the problems of quorate.yaml at a commit.
+func validateRules(repo *gitrepo.PullMirror, commit string) []desired.Problem {
+	data, err := repo.File(commit, rules.File)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	clusters, _ := ctrl.set.snapshotClusters()
-	return clusters
+	if err != nil {
+		return []desired.Problem{{File: rules.File, Severity: desired.Error, Message: err.Error()}}
+	}
+	_, problems := rules.Read(data)
+	return problems
 }

@@ -24,10 +24,7 @@ func TestOnlyAPushToTheFollowedRefWakesTheSchedule(t *testing.T) {
 		"a branch named like the tag": {gitrepo.Config{Tag: "v1"}, "refs/heads/v1", schedule.Poll},
 		"an event without a ref":      {gitrepo.Config{Commit: strings.Repeat("a", 40)}, "", schedule.Poll},
 	} {
-		r := &repository{
-			RepositoryConfig: RepositoryConfig{Git: c.follows},
-			log:              slog.New(slog.DiscardHandler),
-		}
+		r := &repository{checkout: checkout{RepositoryConfig: RepositoryConfig{Git: c.follows}, log: slog.New(slog.DiscardHandler)}}
 		var err error
 		if r.schedule, err = schedule.New(schedule.Config{Poll: time.Hour}); err != nil {
 			t.Fatal(err)

@@ -7,14 +7,15 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/review/proposals"
 	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
 	region := stateBucket(t)
 	s := newService(t, Config{Access: access.Config{Environment: access.Environment{Renderer: sketchtest.New(t).Renderer}}})
-	r := &repository{service: s}
-	if _, err := r.planPullRequest(t.Context(), s.pullRequestAccess(), planning.Merge{Result: exampleCluster(t)}, false); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
+	planner := &proposals.Planner{Access: s.pullRequestAccess()}
+	if _, err := planner.Plan(t.Context(), planning.Merge{Result: exampleCluster(t)}, false); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
 		t.Errorf("error = %v, want a refusal to read the state store", err)
 	}
 	for _, call := range region.Calls() {

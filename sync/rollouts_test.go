@@ -51,15 +51,16 @@ func TestTheAuditLogAddsAPullRequestThatTheHostNamesLate(t *testing.T) {
 	}
 
 	late := &lateHost{}
-	r.rollouts.host = late
-	r.rollouts.tracker = rollouts.Open(doc, r.log, func(string, []rollouts.Record) {})
-	r.rollouts.findPullRequests(t.Context(), record)
+	tracker := rollouts.Open(doc, r.log, func(string, []rollouts.Record) {})
+	newPublisher := func() *rollouts.Publisher { // a new one asks the host at once
+		return &rollouts.Publisher{Tracker: tracker, Host: late, Approvals: r.rollouts.Approvals, AuditLog: r.audit, Log: r.log}
+	}
+	newPublisher().FindPullRequests(t.Context(), record)
 
 	late.isIndexed = true
-	clear(r.rollouts.askAfter)
-	record, _ = r.rollouts.tracker.Latest("ha")
-	r.rollouts.findPullRequests(t.Context(), record)
-	if err := r.auditLog.Flush(t.Context()); err != nil {
+	record, _ = tracker.Latest("ha")
+	newPublisher().FindPullRequests(t.Context(), record)
+	if err := r.audit.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
-// statuses returns the most recent status of each context on a commit.
-func (p *fakePoster) statuses(commit string) (all []commitstatus.Status) {
+// Statuses returns the most recent status of each context on a commit.
+func (p *fakePoster) Statuses(commit string) (all []commitstatus.Status) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last := map[string]commitstatus.Status{}
@@ -56,7 +56,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 			time.Sleep(11 * time.Minute)
 			synctest.Wait()
 			got, gotRollUp := map[string]commitstatus.State{}, ""
-			for _, s := range env.poster.statuses(strings.Repeat(commit, 40)) {
+			for _, s := range env.poster.Statuses(strings.Repeat(commit, 40)) {
 				if s.Context == "quorate/apply" {
 					gotRollUp = fmt.Sprintf("%s: %s", s.State, s.Description)
 				} else {
@@ -106,7 +106,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 		}
 		setResult(one, healthy)
 		expect("it ends", "f", upToDate, states{"apply/" + one: "success", "drift/" + one: "success"})
-		if left := env.poster.pending(); len(left) > 0 {
+		if left := env.poster.Pending(); len(left) > 0 {
 			t.Errorf("statuses still pending = %+v, want none", left)
 		}
 	})

@@ -366,9 +366,8 @@ func (e *scriptEnv) startService() {
 	ctx, stop := context.WithCancel(context.Background())
 	e.stop, e.done = stop, make(chan struct{})
 	s := newController(withStandaloneDefaults(controllerConfig{
-		Repository: e, Poster: e, Auditor: e, Schedule: sched, Run: run, Promotion: progress, Log: slog.New(slog.DiscardHandler),
-		CheckEnforcement: func(context.Context) condition.Condition { return condition.Of(condition.ApprovalsNeedHost) },
-		Plan:             plan, Pending: func() []commitstatus.Status { return nil },
+		Repository: e, Poster: e, Auditor: e, Schedule: sched, Posted: &fakePoster{}, Promotion: progress, Log: slog.New(slog.DiscardHandler),
+		Backend: &fakeBackend{run: run, plan: plan, unenforced: condition.Of(condition.ApprovalsNeedHost)},
 	}))
 	go func() { defer close(e.done); s.Run(ctx) }()
 }

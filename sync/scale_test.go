@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
@@ -104,14 +105,14 @@ func newFleet(t testing.TB, url string) fleet {
 	git, log := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
 	spool := must(commitstatus.NewSpool(open("statuses"), f.poster))
 	rules := promotion.New(promotion.Config{History: git, State: open("promotion"), Log: log})
-	claims := must(openClaimRegistry(open("registry")))
+	claims := must(identity.OpenRegistry(open("registry")))
 	f.controller = newController(withStandaloneDefaults(controllerConfig{
-		Repository: git, Poster: spool, Pending: spool.Pending, Statuses: spool.Statuses, Inventory: open("clusters"), Promotion: rules, Log: log,
+		Repository: git, Poster: spool, Posted: spool, Inventory: open("clusters"), Promotion: rules, Log: log,
 		Schedule: must(schedule.New(schedule.Config{})),
 		Auditor:  must(audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }})),
-		Run: func(_ context.Context, t task) reconcile.Result {
-			return built(reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Cluster: t.cluster}, Err: claims.recordAccepted(t.cluster)})
-		},
+		Backend: &fakeBackend{run: func(_ context.Context, t task) reconcile.Result {
+			return built(reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Cluster: t.cluster}, Err: claims.RecordAccepted(t.cluster)})
+		}},
 	}))
 	return f
 }

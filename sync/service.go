@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/signature"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -34,7 +35,6 @@ type Service struct {
 	access     *access.Provider
 	reconciler *reconcile.Reconciler
 	elector    *leader.Elector
-	leases     leaseCache
 	// healthProbes runs the health probes, separately from the reconciles.
 	healthProbes *queue.Queue
 
@@ -43,11 +43,10 @@ type Service struct {
 	plans   *web.Plans
 	metrics *metrics.Metrics
 
-	// routes are the last valid receivers of notifications.
-	routes []notify.Route
-	// notifier and repo are replaced each time that this service becomes the leader.
-	notifier *notify.Notifier
-	repo     atomic.Pointer[repository]
+	receivers *notify.Source
+
+	// repo is replaced each time that this service becomes the leader.
+	repo atomic.Pointer[repository]
 }
 
 // New builds the service. The quorate command, the demo, the chaos suite and the scenario tests all call it. It touches
@@ -56,7 +55,7 @@ func New(cfg Config) (*Service, error) {
 	if cfg.Log == nil {
 		return nil, errors.New("sync.Config.Log is required")
 	}
-	if err := checkShardName(cfg.Shard); err != nil {
+	if err := host.CheckShardName(cfg.Shard); err != nil {
 		return nil, err
 	}
 
@@ -73,6 +72,7 @@ func New(cfg Config) (*Service, error) {
 		plans:   web.NewPlans(filepath.Join(cfg.StateDir, "plans"), cfg.Log),
 		metrics: metrics.New(cfg.Version),
 
+		receivers:    &notify.Source{File: cfg.NotifyFile, Extra: cfg.Receivers, Log: cfg.Log},
 		healthProbes: queue.New(healthWorkers),
 	}
 
@@ -172,11 +172,7 @@ func (s *Service) serve(ctx context.Context) error {
 	}
 
 	// A standby reads them too, or a mistake would show only when it has to take over.
-	receivers, err := s.readRouteText()
-	if err != nil {
-		return err
-	}
-	if err := s.setRoutes(receivers); err != nil {
+	if err := s.receivers.Load(); err != nil {
 		return err
 	}
 
@@ -239,24 +235,21 @@ func (s *Service) runTerm(ctx context.Context) error {
 		term.Resign(err)
 		return nil
 	}
-	if _, err := term.State.Open(notificationsDocument); err != nil {
-		term.Resign(err)
-		return nil
-	}
 
-	defer repo.publisher.clearStatuses()
+	defer repo.publisher.Clear()
 	term.Monitor(repo.selfCheck(repo.pollAsLeader))
 	return s.runRepository(term.Context, repo) //nolint:contextcheck // the term's context derives from ctx
 }
 
 // runRepository runs the notifier, the webhook handler and the repository until ctx ends.
 func (s *Service) runRepository(ctx context.Context, repo *repository) error {
-	defer s.leases.releaseAll(ctx)
+	defer repo.leases.ReleaseAll(ctx)
 
-	stopNotifier, err := s.startNotifier(ctx, repo)
-	if err != nil {
-		return err
-	}
+	// The notifier must run until the last reconcile has finished.
+	notifying, stopNotifier := context.WithCancel(context.WithoutCancel(ctx))
+	var notifier sync.WaitGroup
+	notifier.Go(func() { repo.notifier.Run(notifying) })
+	defer notifier.Wait()
 	defer stopNotifier()
 
 	s.repo.Store(repo)
@@ -270,7 +263,7 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 
 		// The state store works again. The leader cannot report that, because what this service has notified was never saved.
 		if s.elector.IsDeposed(ctx) {
-			s.notifier.ResolveFailures()
+			repo.notifier.ResolveFailures()
 		}
 		return nil
 	}

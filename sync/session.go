@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
@@ -77,10 +78,11 @@ func (s *Session) GiveBack(ctx context.Context, c desired.Cluster) error {
 // Access returns the provider of the service's clients.
 func (s *Service) Access() *access.Provider { return s.access }
 
-// AWSRequestCount returns the number of AWS requests that the service has sent.
-func (s *Service) AWSRequestCount() int { return s.access.AWSRequestCount() }
-
-// Planner returns a planner for the cluster. It takes no lease, and is also used to start restores of etcd backups.
-func (s *Service) Planner(ctx context.Context, c desired.Cluster) (planning.Planner, error) {
-	return s.access.Planner(ctx, c)
+// surveyClaims reads the state stores to find which of a cluster's claims are new, and which other clusters already have them.
+func (s *Service) surveyClaims(ctx context.Context, c desired.Cluster) (identity.Survey, error) {
+	planner, err := s.access.Planner(ctx, c)
+	if err != nil {
+		return identity.Survey{}, err
+	}
+	return planner.Identity.SurveyClaims(ctx, c)
 }

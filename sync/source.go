@@ -7,6 +7,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -33,13 +35,13 @@ func (s gitSource) RecordStart(ctx context.Context, result reconcile.Result, com
 
 	if !result.Planned.Plan.Empty() {
 		result.Status = status.Build(result.StatusInput()) // the start of a change is published before it has a result
-		s.repo.rollouts.startRollout(ctx, s.cluster, commit, result.Status)
+		s.repo.rollouts.Start(ctx, s.cluster, commit, result.Status)
 	}
 
 	if ctrl := s.repo.controller.Load(); commit == "" && ctrl != nil {
 		commit = ctrl.set.lastKnownCommit(s.cluster.Name)
 	}
-	return recorder.Begin(newStartRecord(result, commit))
+	return recorder.Begin(recording.NewStartRecord(result, commit))
 }
 
 // EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.
@@ -52,7 +54,7 @@ func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 	head, err := s.repo.git.Peek(ctx)
 	if err != nil {
 		return &condition.WaitError{
-			Reason: condition.Of(condition.CommitUnconfirmed, "commit", shortHash(commit), "why", err),
+			Reason: condition.Of(condition.CommitUnconfirmed, "commit", printable.ShortHash(commit), "why", err),
 			Idle:   true,
 		}
 	}
@@ -60,7 +62,7 @@ func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 		return nil
 	}
 
-	reason := condition.Of(condition.CommitSuperseded, "commit", shortHash(head))
+	reason := condition.Of(condition.CommitSuperseded, "commit", printable.ShortHash(head))
 	if ctrl := s.repo.controller.Load(); ctrl != nil && ctrl.poller.gate.isRefused(head) {
 		reason = reason.WithActor(condition.Author).Suffix(", which is refused; see its status")
 	} else {
@@ -81,7 +83,7 @@ func (s gitSource) AuditedIdentity(ctx context.Context, cluster string) (identit
 		return identity.Identity{}, nil
 	}
 
-	audited, err := s.repo.auditLog.Identity(ctx, cluster)
+	audited, err := s.repo.audit.Identity(ctx, cluster)
 	if err != nil {
 		return identity.Identity{}, err
 	}

@@ -128,7 +128,7 @@ func (f *statusFixture) successes(commit string) (descriptions []string) {
 	f.poster.mu.Lock()
 	defer f.poster.mu.Unlock()
 	for _, s := range f.poster.posted {
-		if s.Commit[:1] == commit && s.Context == applyContext(statusCluster) && s.State == "success" {
+		if s.Commit[:1] == commit && s.Context == "quorate/apply/"+statusCluster && s.State == "success" {
 			descriptions = append(descriptions, strings.TrimSuffix(s.Description, "0 resources as the manifest says"))
 		}
 	}

@@ -11,5 +11,4 @@ func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "head.json", savedHead{})
 	formattest.Check(t, "clusters.json", map[string]inventoryEntry{})
 	formattest.Check(t, "cluster-claims.json", map[string]desired.Claims{})
-	formattest.Check(t, "upgrade-steps.json", []reviewedUpgrade{})
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
@@ -27,9 +26,8 @@ type task struct {
 	// accepted is the region and state store in the cluster's saved entry, which a commit that is not allowed to be applied does
 	// not change. It is zero for a new cluster.
 	accepted leader.Location
-	// filesHash and generation are copied from the managedCluster when the reconcile begins.
-	filesHash  string
-	generation int
+	// filesHash is copied from the managedCluster when the reconcile begins.
+	filesHash string
 	// etcdCompacted has the bytes that each etcd database had in use after its last compaction, by etcd cluster.
 	etcdCompacted map[string]int64
 }
@@ -39,16 +37,15 @@ type task struct {
 func (c *controller) reconcileAndReport(ctx context.Context, managed *managedCluster, reason schedule.Reason) {
 	c.set.mu.Lock()
 	entry := c.set.inventory[managed.want.Name]
-	head := c.set.head
 	began := time.Now()
 	t := task{
-		cluster:    managed.want,
-		commit:     head.Hash,
-		skipErr:    managed.skipErr,
-		accepted:   entry.Location,
-		filesHash:  managed.filesHash,
-		generation: managed.status.generation,
+		cluster:   managed.want,
+		commit:    c.set.head.Hash,
+		skipErr:   managed.skipErr,
+		accepted:  entry.Location,
+		filesHash: managed.filesHash,
 	}
+	report := c.reporter.Begin(&managed.statuses, t.cluster, t.commit, t.skipErr)
 	gone := c.set.clusters[managed.want.Name] != managed
 	c.set.mu.Unlock()
 	if gone {
@@ -58,14 +55,14 @@ func (c *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 	isRemoved := errors.Is(t.skipErr, errManifestGone)
 	t.monitorOnly = isRemoved && !entry.InFlight
 	wasDeleted := entry.Deletion && !entry.InFlight
-	if isRemoved && (wasDeleted || c.cfg.IsHandedBack(ctx, t.cluster)) {
+	if isRemoved && (wasDeleted || c.cfg.Backend.handBack(ctx, t.cluster)) {
 		c.set.releaseRemoved(managed)
-		c.reporter.postRollUp(ctx)
+		c.reporter.PostRollUp(ctx)
 		return
 	}
 
 	if t.skipErr == nil && isFromGit(reason) {
-		c.reporter.reportStart(ctx, managed, t)
+		c.reporter.ReportStart(ctx, report)
 	}
 
 	want := t.cluster
@@ -73,48 +70,36 @@ func (c *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 	result := c.runRecovering(ctx, t)
 	c.set.recordAccepted(managed, t, result)
 
-	reported := c.reporter.reportResult(ctx, managed, t, result)
-	if !wasCutShort(ctx, result) {
-		c.reporter.updateRollUp(ctx)
-	}
-	managed.hasReconciled = true
-	managed.lastStatusFinal = reported.state != commitstatus.Pending
-
-	head.Hash = cmp.Or(head.Hash, entry.Commit) // so that a repair is audited even while Git is down
-	c.audit.auditReconcile(ctx, head, reason, want, result, began)
+	state, text := c.reporter.ReportResult(ctx, report, result)
+	commit := cmp.Or(t.commit, entry.Commit) // so that a repair is audited even while Git is down
+	c.audit.RecordReconcile(ctx, commit, reason, want, result, began)
 
 	// Maintenance comes second, because it can only move the next reconcile forward.
 	c.scheduleNext(managed, want.Name, result)
 	c.trackMaintenance(managed, want, result)
 	if t.skipErr == nil {
-		c.recordProgress(ctx, head, want, result)
+		c.recordProgress(ctx, commit, want, result)
 	}
 
-	c.logResult(ctx, want.Name, head.Hash, reason, result, reported)
-	c.cfg.OnResult(reason, want, result)
-}
-
-// wasCutShort reports whether the service began to shut down before a reconcile had succeeded. Such a reconcile reports nothing
-// about its cluster, because a canceled request can look like any failure or wait. Only the steps that it ran are audited.
-func wasCutShort(ctx context.Context, result reconcile.Result) bool {
-	return ctx.Err() != nil && !result.Status.Applied
+	c.logResult(ctx, want.Name, commit, reason, result, state, text)
+	c.cfg.Subscriber.onResult(reason, want, result)
 }
 
 // logResult logs the end of a reconcile. An error, and the hint on how to override a failed pre-apply check, get lines of their
 // own, because a commit status may be too short for them.
 func (c *controller) logResult(
-	ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, reported applyStatus,
+	ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, state commitstatus.State, text string,
 ) {
 	attrs := []any{
 		"cluster", cluster,
 		"commit", commit,
 		"trigger", reason,
 		"mode", result.Mode,
-		"state", reported.state,
+		"state", state,
 		"changes", len(result.Planned.Plan.Changes),
-		"text", reported.description(),
+		"text", text,
 	}
-	if wasCutShort(ctx, result) {
+	if result.Status.WasCutShort(ctx) {
 		c.cfg.Log.Info("reconciled", append(attrs, "code", condition.CodeServiceStopping)...)
 		return
 	}
@@ -141,36 +126,18 @@ func (c *controller) runRecovering(ctx context.Context, t task) (result reconcil
 		}
 	}()
 	defer condition.Recover(&result.Err)
-	return c.cfg.Run(ctx, t)
+	return c.cfg.Backend.reconcileAndPublish(ctx, t)
 }
 
-// scheduleNext schedules the cluster's next reconcile according to the result of this one. A problem that an operator must fix
-// first is not retried before the next commit or drift check.
-func (c *controller) scheduleNext(managed *managedCluster, cluster string, result reconcile.Result) {
-	c.set.mu.Lock()
-	defer c.set.mu.Unlock()
+// recordProgress reports the outcome of a reconcile to the evaluator of quorate.yaml, which decides in what order clusters
+// change. It schedules the clusters that were waiting for that outcome, and posts a commit status if a user overrode the rules.
+func (c *controller) recordProgress(ctx context.Context, commit string, want desired.Cluster, result reconcile.Result) {
+	if ctx.Err() != nil {
+		return // a reconcile that a shutdown interrupted says nothing about the cluster
+	}
 
-	unreachable := managed.unreachableCount
-	managed.retryPriority = queue.Push
-	managed.unreachableCount = 0
-
-	next := result.Status.Reconcile
-	switch {
-	case next.Requeue == status.RequeueUnreachable:
-		managed.retryPriority = queue.Unreachable
-		managed.unreachableCount = unreachable + 1
-		c.cfg.Schedule.RequeueUnreachable(cluster, unreachable)
-	case next.Requeue == status.RequeueSoon:
-		managed.retryPriority = queue.Rollout
-		c.cfg.Schedule.RequeueAfter(cluster, result.Status.RequeueDelay(c.cfg.Schedule.WaitInterval()))
-	case next.Requeue == status.RequeueFailed:
-		if !c.set.inventory[cluster].InFlight {
-			managed.retryPriority = queue.Check
-		}
-		c.cfg.Schedule.RequeueAfterFailure(cluster)
-	case next.RequeueAt.IsZero(): // a cluster that waits for another cluster is scheduled by recordProgress
-		c.cfg.Schedule.CancelRetry(cluster)
-	default:
-		c.cfg.Schedule.RequeueAt(cluster, next.RequeueAt)
+	c.reporter.ReportOverride(ctx, commit, result)
+	for _, name := range c.cfg.Promotion.Record(reconcile.PromotionOutcome(result, want)) {
+		c.cfg.Schedule.RequeueAt(name, time.Now())
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -37,7 +38,7 @@ type applier struct {
 	prompt  *prompter
 
 	// audit records the changes to the current cluster.
-	audit *sync.CommandLog
+	audit *recording.CommandLog
 	// progress is the display of the current call of converge.
 	progress *progress
 	// sawWorkerRemoval is set once a plan has had a worker to remove.
@@ -111,7 +112,7 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, warnings
 		return nil
 	}
 
-	return change.runAudited(ctx, &planned, func(log *sync.CommandLog) error {
+	return change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
 		a.audit = log
 		return a.converge(ctx, session, cluster)
 	})
@@ -259,7 +260,8 @@ func (a *applier) giveBack(ctx context.Context, session *sync.Session, cluster d
 func (a *applier) printSuccess(planned planning.Planned) {
 	out := a.cmd.OutOrStdout()
 	if planned.IsDeleted() {
-		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", reconcile.DescribeLeftovers(planned.State.Leftovers), a.service.AWSRequestCount())
+		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n",
+			reconcile.DescribeLeftovers(planned.State.Leftovers), a.service.Access().AWSRequestCount())
 		return
 	}
 	if drift := planned.ReportedDrift(); drift.IsSet() {
@@ -267,7 +269,7 @@ func (a *applier) printSuccess(planned planning.Planned) {
 		return
 	}
 	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n",
-		planned.State.Topology.Len(), a.service.AWSRequestCount())
+		planned.State.Topology.Len(), a.service.Access().AWSRequestCount())
 }
 
 func removesWorkers(change diff.Change) bool {

@@ -10,11 +10,12 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 )
 
@@ -44,15 +45,15 @@ func newLocalChange(cmd *cobra.Command, provider *access.Provider, cluster desir
 	}
 }
 
-func (c localChange) readServiceCommit(ctx context.Context) (*state.Store, sync.ServiceCommit, error) {
+func (c localChange) readServiceCommit(ctx context.Context) (*state.Store, records.ServiceCommit, error) {
 	store, err := c.provider.ClusterStore(ctx, c.cluster)
 	if err != nil {
-		return nil, sync.ServiceCommit{}, fmt.Errorf("open Quorate's state of %s: %w", c.cluster.Name, explainAWSError(err))
+		return nil, records.ServiceCommit{}, fmt.Errorf("open Quorate's state of %s: %w", c.cluster.Name, explainAWSError(err))
 	}
 
-	service, err := sync.ReadServiceCommit(ctx, store)
+	service, err := records.ReadServiceCommit(ctx, store)
 	if err != nil {
-		return nil, sync.ServiceCommit{}, explainAWSError(err)
+		return nil, records.ServiceCommit{}, explainAWSError(err)
 	}
 	return store, service, nil
 }
@@ -88,13 +89,13 @@ func (c localChange) staleError(commit, id string) error {
 }
 
 // runAudited calls change between the first and the last audit record of the command. planned is nil if there is no plan.
-func (c localChange) runAudited(ctx context.Context, planned *planning.Planned, change func(*sync.CommandLog) error) error {
+func (c localChange) runAudited(ctx context.Context, planned *planning.Planned, change func(*recording.CommandLog) error) error {
 	store, service, err := c.readServiceCommit(ctx)
 	if err != nil {
 		return err
 	}
 	if !service.Managed {
-		return change(&sync.CommandLog{})
+		return change(&recording.CommandLog{})
 	}
 
 	hasOtherManifests := service.Digest != c.cluster.Digest
@@ -103,7 +104,7 @@ func (c localChange) runAudited(ctx context.Context, planned *planning.Planned, 
 			"Merge them, or run quorate pause afterwards.")
 	}
 
-	log := sync.NewCommandLog(store, callerIdentity(ctx, c.provider, c.cluster.Region), audit.Invocation{
+	log := recording.NewCommandLog(store, callerIdentity(ctx, c.provider, c.cluster.Region), audit.Invocation{
 		Command:        c.command,
 		Host:           access.Identity("").Host,
 		LocalCommit:    c.head,
@@ -123,5 +124,5 @@ func (c localChange) runAudited(ctx context.Context, planned *planning.Planned, 
 
 // editStore is [localChange.runAudited] for a command whose only step writes at url in the state store.
 func (c localChange) editStore(ctx context.Context, url string, write func(context.Context) error) error {
-	return c.runAudited(ctx, nil, func(log *sync.CommandLog) error { return log.RunStep(ctx, "write", url, write) })
+	return c.runAudited(ctx, nil, func(log *recording.CommandLog) error { return log.RunStep(ctx, "write", url, write) })
 }

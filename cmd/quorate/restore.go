@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
@@ -70,7 +70,7 @@ again, or leave the rest to the service.`,
 		if err != nil {
 			return err
 		}
-		planner, err := runner.service.Planner(cmd.Context(), cluster)
+		planner, err := runner.service.Access().Planner(cmd.Context(), cluster)
 		if err != nil {
 			return explainAWSError(err)
 		}
@@ -114,7 +114,7 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 		if last.Confirmation == "" {
 			return nil // a restore can only be followed by its ID
 		}
-		return r.change.runAudited(ctx, nil, func(log *sync.CommandLog) error {
+		return r.change.runAudited(ctx, nil, func(log *recording.CommandLog) error {
 			r.audit = log
 			return r.followOrCancel(ctx, last.Confirmation)
 		})
@@ -130,7 +130,7 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 
 	id := listRestoreRequests(planned)[0].ID
 	queue := func(ctx context.Context) error { return r.queueRestore(ctx, planned, id) }
-	return r.change.runAudited(ctx, &planned, func(log *sync.CommandLog) error {
+	return r.change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
 		r.audit = log
 		if err := log.RunStep(ctx, "queue", id, queue); err != nil {
 			return err

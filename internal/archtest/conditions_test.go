@@ -129,7 +129,7 @@ var mayInspectMessages = map[string]string{
 	"desired/rendering/proxy.go":            "kops reports a missing checksum as text",
 	"sync/hosts/host/gitlabstatus.go":       "it posts a pending status again only if its text has changed",
 	"sync/state/pause.go":                   "it asks only whether the operator has given the same reason as before",
-	"sync/publisher.go":                     "it does not write \"halted\" twice",
+	"sync/audit/recording/appender.go":      "it does not write \"halted\" twice",
 	"sync/git/gitrepo/errors.go":            "Git servers and SSH report errors as text",
 	"sync/hosts/commitstatus/describe.go":   "it shortens a message without cutting its remedy",
 }

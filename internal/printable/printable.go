@@ -164,3 +164,6 @@ var dialStep = regexp.MustCompile(strings.Join([]string{
 // WithoutDialErrors strips the URL and address prefixes from connection errors in a text, and leaves only the cause, such as
 // "connection refused".
 func WithoutDialErrors(text string) string { return dialStep.ReplaceAllString(text, "") }
+
+// ShortHash returns the first digits of a commit's hash, as messages show it.
+func ShortHash(commit string) string { return fmt.Sprintf("%.10s", commit) }

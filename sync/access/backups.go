@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/reconcile/records"
 )
 
 // Backups returns a client that lists and verifies a cluster's etcd backups. It needs only the cluster's Name, Region and
@@ -22,6 +23,17 @@ func (a *Accounts) Backups(ctx context.Context, cluster desired.Cluster) (backup
 		return backups.Client{}, err
 	}
 	return backups.Client{Buckets: opened.stores, State: store, Now: a.Now}, nil
+}
+
+// AcceptedBackups is like [Accounts.Backups], and also returns the settings of the manifests that were last allowed to be applied.
+func (a *Accounts) AcceptedBackups(ctx context.Context, cluster desired.Cluster) (backups.Client, desired.Settings, error) {
+	client, err := a.Backups(ctx, cluster)
+	if err != nil {
+		return backups.Client{}, desired.Settings{}, err
+	}
+
+	settings, _, err := records.AcceptedSettings(ctx, client.State)
+	return client, settings, err
 }
 
 // loadBackups lists the backups of each etcd cluster in the settings.

@@ -7,7 +7,7 @@ import (
 )
 
 // The results of a rollout, which applies a range of commits over several reconciles. They equal the states of the same names
-// in sync/rollouts, which package sync converts to a Result.
+// in sync/rollouts, which package recording converts to a Result.
 const (
 	Succeeded  Result = "succeeded"
 	Halted     Result = "halted"

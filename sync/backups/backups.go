@@ -1,7 +1,7 @@
 // Package backups checks that a cluster has a recent etcd backup that can be restored.
 //
 // [Client.Load] lists the backups and their stored verification results, without downloading any backup. [Client.VerifyDue]
-// verifies the newest backups, and stores the results.
+// verifies the newest backups, and stores the results. A [Watcher] does so for all clusters of the service.
 package backups
 
 import (

@@ -1,7 +1,7 @@
 // Package bundle writes and reads the file of quorate doctor --bundle, from which a developer can diagnose a fault without
 // access to the AWS account.
 //
-// Start with [Bundle]. [Bundle.Encode] keeps only the texts that allowlist.go names, and [Cluster.WriteDiff] repeats the diff.
+// Start with [Bundle]. [Bundle.Encode] keeps only the texts that redact.go names, and [Cluster.WriteDiff] repeats the diff.
 package bundle
 
 import (

@@ -2,7 +2,8 @@
 //
 // The services compete for one lease in S3, next to a state store of their clusters. The holder reconciles and posts statuses.
 // The others are standbys, and forward HTTP requests to it. This is unrelated to etcd's leader. Start with [Elector.Await];
-// standby.go reports the health of a standby, and failover.go decides when a leader resigns.
+// standby.go reports the health of a standby, and failover.go decides when a leader resigns. The leader takes the lease of
+// each cluster through [ClusterLeases].
 package leader
 
 import (
@@ -281,6 +282,12 @@ func (e *Elector) Lease() (*lease.Lease, error) {
 	}
 	why := apply.ReasonOf(cause).Prefix("it is unknown which service leads: ")
 	return nil, condition.Fail(why)
+}
+
+// IsLeader reports whether this service is the elected leader. It is not if it only plans, or if the leader is unknown.
+func (e *Elector) IsLeader() bool {
+	_, err := e.Lease()
+	return err == nil
 }
 
 // OnlyMonitors reports whether this service cannot read the lease, so that another may lead. It then observes health and sends

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/format"
@@ -25,6 +26,16 @@ type Location struct {
 	Cluster    string `json:"cluster"`
 	Region     string `json:"region"`
 	ConfigBase string `json:"configBase"`
+}
+
+// LocationOf returns the region and the state store that a cluster's manifests name.
+func LocationOf(c desired.Cluster) Location {
+	return Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
+}
+
+// ToCluster returns a cluster with only the fields that are needed to find its lease and its saved settings in the state store.
+func (l Location) ToCluster() desired.Cluster {
+	return desired.Cluster{Name: l.Cluster, Region: l.Region, ConfigBase: l.ConfigBase}
 }
 
 // Store returns the URL of the state store.

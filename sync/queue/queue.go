@@ -2,6 +2,11 @@
 //
 // A [Queue] is client-go's work queue with priorities. Start with [Queue.Add]. A job that waits for an unresponsive cluster gives
 // up its worker through [BeginBlockingCall].
+//
+// The library merges equal keys, and holds a key back while its job runs. It has no priorities, which this package adds through the
+// library's hook for storage. Nor can it limit the running jobs: it expects a fixed number of goroutines that block in Get. With four
+// of those, four drift checks of clusters that do not answer would keep a repair waiting until they time out. So [Queue.canStart]
+// decides when Get is called.
 package queue
 
 import (
@@ -117,6 +122,10 @@ func (q *Queue) takeNext(priority Priority) (key any, next job) {
 }
 
 // canStart reports whether another job of priority p may start. Running jobs of a lower priority do not count against the limit.
+//
+// Say that there are four workers. If four drift checks counted, a dead control-plane node would wait for one of them to end. And if
+// four rollouts, which are queued again every few seconds for an hour, could take every slot, no new commit would be applied in that
+// hour, not even to another cluster. So one job of each priority always runs.
 func (q *Queue) canStart(p Priority) bool {
 	if p == Unreachable {
 		return q.running[p] < unreachablePerWorker*q.workers

@@ -14,8 +14,9 @@ import (
 
 const (
 	pauseFile = "pause.json"
-	// maxEvents bounds the pauses and resumes that wait to be copied to the audit log, in case no service runs to copy them. The
-	// newest are kept.
+	// maxEvents bounds the pauses and resumes that wait to be copied to the audit log, in case no service runs to copy them.
+	// Without a bound the document would outgrow its limit, and an operator could no longer pause. The newest are kept, and the
+	// audit log says how many were dropped.
 	maxEvents = 200
 	// maxReason is the maximum length of a reason in characters. The audit log has the same limit.
 	maxReason = 300
@@ -48,10 +49,15 @@ type Event struct {
 	// Action is "pause" or "resume".
 	Action string    `json:"action"`
 	Time   time.Time `json:"time"`
+	// DroppedBefore counts the events just before this one that were dropped unaudited.
+	DroppedBefore int `json:"droppedBefore,omitempty"`
 	Request
 }
 
 // PauseState is the document pause.json. The pause and its event are one write, so neither exists without the other.
+//
+// S3 has no transaction over two objects. With a document for each, a command that is killed between the writes would either stop a
+// cluster without a trace in the audit log, or record a pause that never took effect.
 type PauseState struct {
 	// Pause is nil if the cluster is not paused.
 	Pause *Pause `json:"pause,omitempty"`
@@ -163,8 +169,11 @@ func containsEvent(events []Event, event Event) bool {
 // hasEvent reports whether the document already has the event. That happens when a write is retried after its response was lost.
 func (doc *PauseState) hasEvent(event Event) bool { return containsEvent(doc.Unaudited, event) }
 
-// appendEvent adds an unaudited event, and drops the oldest ones beyond maxEvents.
+// appendEvent adds an unaudited event, and drops the oldest ones beyond maxEvents. The oldest that stays counts them.
 func (doc *PauseState) appendEvent(event Event) {
 	doc.Unaudited = append(doc.Unaudited, event)
-	doc.Unaudited = doc.Unaudited[max(0, len(doc.Unaudited)-maxEvents):]
+	for len(doc.Unaudited) > maxEvents {
+		doc.Unaudited[1].DroppedBefore += doc.Unaudited[0].DroppedBefore + 1
+		doc.Unaudited = doc.Unaudited[1:]
+	}
 }

@@ -6,6 +6,7 @@ package status
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -262,6 +263,12 @@ func OfRepository(name, commit string, problems ...condition.Condition) Status {
 
 // StoredFileName is the file name of a [Stored] status in a cluster's folder of Quorate's state.
 const StoredFileName = "status.json"
+
+// WasCutShort reports whether the service began to shut down before the reconcile had succeeded. Such a reconcile reports nothing
+// about its cluster, because a canceled request can look like any failure or wait. Only the steps that it ran are audited.
+func (s Status) WasCutShort(ctx context.Context) bool {
+	return ctx.Err() != nil && !s.Applied
+}
 
 // Stored is the copy of a cluster's status that the service keeps in the state store. It lets a command without --server show
 // the same status. It also tells a command that a service manages the cluster.

@@ -40,27 +40,28 @@ func summarizeRollout(record rollouts.Record) Rollout {
 	}
 }
 
-// SendRollout queues the notification that a rollout has [Started] or [Finished]. It does not detect duplicates.
-func (n *Notifier) SendRollout(record rollouts.Record, kind Kind) {
-	if kind == Finished {
-		record = record.WithEarlier()
-	}
+// SendRolloutStart queues the notification that a rollout has [Started]. It does not detect duplicates.
+func (n *Notifier) SendRolloutStart(record rollouts.Record) {
+	n.Send(newRolloutNotice(record, Started, describeStart(record)))
+}
 
-	notice := Notice{
-		Cluster: record.Cluster,
-		Commit:  record.Commit,
-		Kind:    kind,
-		Since:   record.Started,
-		Rollout: summarizeRollout(record),
-	}
-
-	if kind == Started {
-		notice.Sentence = describeStart(record)
-	} else {
-		notice.Sentence = describeEnd(record)
-		notice.Over = record.Ended
-	}
+// SendRolloutEnd queues the notification that a rollout has [Finished]. It does not detect duplicates.
+func (n *Notifier) SendRolloutEnd(record rollouts.Record) {
+	record = record.WithEarlier()
+	notice := newRolloutNotice(record, Finished, describeEnd(record))
+	notice.Over = record.Ended
 	n.Send(notice)
+}
+
+func newRolloutNotice(record rollouts.Record, kind Kind, sentence string) Notice {
+	return Notice{
+		Cluster:  record.Cluster,
+		Commit:   record.Commit,
+		Kind:     kind,
+		Sentence: sentence,
+		Since:    record.Started,
+		Rollout:  summarizeRollout(record),
+	}
 }
 
 // describeStart names the approvers only of a single commit, because those of the newest have not approved the others.

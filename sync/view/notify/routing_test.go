@@ -119,7 +119,7 @@ func TestWhatAReceiverGets(t *testing.T) {
 	// ordinaryDay has a rollout and a correction in prod, and a halt everywhere.
 	ordinaryDay := func(f *routingFixture) {
 		f.act(func(n *Notifier) {
-			n.SendRollout(rollouts.Record{Cluster: prod}, Started)
+			n.SendRolloutStart(rollouts.Record{Cluster: prod})
 			n.SendCorrection(corrected)
 			n.SendCorrection(synced)
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/rules"
@@ -35,7 +36,7 @@ type Board struct {
 	changed  chan struct{}     // closed and replaced at each change
 
 	rollouts map[string][]rollouts.Record // by cluster
-	backups  map[string][]Backup          // by cluster
+	backups  map[string][]backups.Summary // by cluster
 }
 
 // A Head is the commit that the service currently applies.
@@ -70,7 +71,7 @@ func NewBoard(dir string, log *slog.Logger) *Board {
 		pauses:   map[string]*state.Pause{},
 		paths:    map[string]string{},
 		rollouts: map[string][]rollouts.Record{},
-		backups:  map[string][]Backup{},
+		backups:  map[string][]backups.Summary{},
 	}
 }
 
@@ -144,6 +145,17 @@ func (b *Board) SetPause(cluster string, pause *state.Pause) {
 	defer b.mu.Unlock()
 	if !reflect.DeepEqual(b.pauses[cluster], pause) {
 		b.pauses[cluster] = pause
+		b.notifyChangeLocked()
+	}
+}
+
+// SetBackups sets the backups to show for a cluster. rows is nil if the service does not test-restore this cluster's
+// backups.
+func (b *Board) SetBackups(cluster string, rows []backups.Summary) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !slices.Equal(b.backups[cluster], rows) {
+		b.backups[cluster] = rows
 		b.notifyChangeLocked()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
@@ -25,7 +26,7 @@ type Cluster struct {
 	// appears only in Conditions.
 	Pause *state.Pause `json:"pause,omitempty"`
 	// Backups is set if the service is configured to test-restore the cluster's etcd backups.
-	Backups []Backup `json:"backups,omitempty"`
+	Backups []backups.Summary `json:"backups,omitempty"`
 	// EstimatedEnd is the estimated time at which the rolling updates of all instance groups finish. It is zero unless a
 	// change is running.
 	EstimatedEnd time.Time `json:"ends,omitzero"`

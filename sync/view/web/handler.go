@@ -3,9 +3,14 @@ package web
 import (
 	"cmp"
 	"context"
+	"errors"
+	"log/slog"
+	"net"
 	"net/http"
 	"net/url"
 	"path"
+	"sync"
+	"time"
 
 	"github.com/quorate/quorate/sync/state"
 )
@@ -83,4 +88,39 @@ func withSecurityHeaders(next http.Handler) http.Handler {
 		h.Set("Cache-Control", "no-store")
 		next.ServeHTTP(w, r)
 	})
+}
+
+// Serve serves in the background until ctx ends or stop is called. stop waits for requests in progress. The timeouts are
+// short and drop slow clients, because the handlers take only milliseconds.
+func Serve(ctx context.Context, listener net.Listener, handler http.Handler, log *slog.Logger) (stop func()) {
+	ctx, cancelServer := context.WithCancel(ctx)
+	server := &http.Server{
+		Handler:           handler,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       15 * time.Second,
+		WriteTimeout:      15 * time.Second,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    64 << 10,
+		BaseContext:       func(net.Listener) context.Context { return ctx }, // so that event streams end with the server
+	}
+
+	var tasks sync.WaitGroup
+	tasks.Go(func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			log.Error("an HTTP server has failed", "address", listener.Addr().String(), "error", err)
+		}
+	})
+	tasks.Go(func() {
+		<-ctx.Done()
+		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer cancel()
+		if err := server.Shutdown(shutdownCtx); err != nil {
+			_ = server.Close() // the grace period is over
+		}
+	})
+
+	return func() {
+		cancelServer()
+		tasks.Wait()
+	}
 }

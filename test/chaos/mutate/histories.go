@@ -453,7 +453,7 @@ var healthPromises = []promise{
 		name:  "the start of a rollout is notified",
 		rule:  "notify-start",
 		needs: rollsControlPlane,
-		edits: []edit{never("sync/rollouts.go", "if record.AnnouncesStart() && !record.Published.Start {")},
+		edits: []edit{never("sync/rollouts/publisher.go", "if record.AnnouncesStart() && !record.Published.Start {")},
 	},
 	{
 		name:  "a rollout names the commits that waited before it",
@@ -465,7 +465,7 @@ var healthPromises = []promise{
 		name:  "a write outside the steps of a plan is audited",
 		rule:  "audit-write",
 		needs: rollsControlPlane,
-		edits: []edit{runAfter("sync/auditrecord.go", "addOtherRequests(record *audit.Record, result reconcile.Result) {", "return")},
+		edits: []edit{runAfter("sync/audit/recording/reconcile.go", "addOtherRequests(record *audit.Record, result reconcile.Result) {", "return")},
 	},
 	{
 		name:  "a node that is starting alarms nobody",

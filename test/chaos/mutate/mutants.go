@@ -161,7 +161,7 @@ func serviceMutants() []mutant {
 			{"internal/awsapi/deadline.go", "return bounded &&", "return bounded && !MISSING &&"},
 		}},
 		{"an older commit never undoes a newer one", test("sync", "^TestAnOlderCommitNeverUndoesANewerOne$"), []edit{
-			{"sync/lease.go", "\tnewer, err := k.checkout.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := k.checkout.git.IsSupersededBy("},
+			{"sync/leader/clusterleases.go", "\tnewer, err := l.History.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := l.History.IsSupersededBy("},
 		}},
 		// A pull request needs the approvals of its base branch's rules, for its last commit.
 		{"a change of the rules needs the strictest approvals", test("sync/review", "^TestApprovalsStatus$"), []edit{
@@ -191,7 +191,7 @@ func serviceMutants() []mutant {
 			{"sync/hosts/webhook/handler.go", "\tif proof.IsSignature() {", "\tif MISSING && len(h.recentReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif proof.IsSignature() {"},
 		}},
 		{"pages answer only to their own names", scenario("a stranger's name"), []edit{
-			{"sync/view/web/names.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},
+			{"sync/view/web/access.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},
 		}},
 	}
 }

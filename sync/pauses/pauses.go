@@ -1,0 +1,239 @@
+// Package pauses notices when an operator pauses or resumes a cluster.
+//
+// A pause is a request, saved in the state store, to stop new changes to a cluster; see [state.Store.SetPause]. Safety does not
+// depend on this package, because the pause is read again before each step that disrupts the cluster.
+package pauses
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/internal/watchdog"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/view/web"
+)
+
+const (
+	// Pauses are polled as often as Git, within these bounds.
+	minPausePoll = time.Second
+	maxPausePoll = 30 * time.Second
+	// Timeout bounds the requests for one cluster.
+	Timeout = 10 * time.Second
+	// pauseReaders is how many clusters' pauses are read at once.
+	pauseReaders = 8
+)
+
+// A Controller reconciles the clusters whose pauses are watched.
+type Controller interface {
+	// Clusters returns the managed clusters by name, and the commit being applied, which is empty until Git has been read.
+	Clusters() (clusters map[string]desired.Cluster, commit string)
+	// Requeue queues a reconcile of a cluster.
+	Requeue(ctx context.Context, cluster string)
+	// FlushAuditLog pushes the audit log in the background.
+	FlushAuditLog(ctx context.Context)
+}
+
+// A Watcher polls the pauses of all clusters. All fields are required.
+type Watcher struct {
+	Controller Controller
+	Access     *access.Provider
+	Elector    *leader.Elector
+	Board      *web.Board
+	Audit      *recording.Appender
+	// Changed causes a poll at once.
+	Changed <-chan struct{}
+	// Poll is the interval between polls of Git, or zero for the default.
+	Poll     time.Duration
+	PlanOnly bool
+	Log      *slog.Logger
+}
+
+// Run polls the pauses of all clusters until ctx ends. When any process pauses or resumes a cluster, it reconciles the
+// cluster and writes the event to the audit log. It also collects the records of other commands. It does not need Git.
+func (w *Watcher) Run(ctx context.Context) {
+	interval := maxPausePoll
+	if w.Poll > 0 {
+		interval = min(max(w.Poll, minPausePoll), maxPausePoll)
+	}
+
+	var seen map[string]*pauseVersion
+	for {
+		seen = w.pollPauses(ctx, seen)
+
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.Changed:
+		case <-time.After(interval):
+		}
+	}
+}
+
+// pollPauses is one round of [Watcher.Run]. It takes what the last round found, by cluster, and returns what it finds.
+func (w *Watcher) pollPauses(ctx context.Context, seen map[string]*pauseVersion) map[string]*pauseVersion {
+	ctx, round := watchdog.Begin(ctx, "pauses")
+	defer round.End()
+
+	clusters, commit := w.Controller.Clusters()
+	etags := w.listPauses(ctx, clusters)
+
+	var readers errgroup.Group
+	readers.SetLimit(pauseReaders)
+	next := map[string]*pauseVersion{}
+	for name, cluster := range clusters {
+		version := seen[name]
+		if version == nil {
+			version = &pauseVersion{}
+		}
+		next[name] = version
+		if version.handledETag != "" && version.handledETag == etags[name] {
+			continue
+		}
+
+		readers.Go(func() error {
+			version.handledETag = ""
+			if handled := w.pollPause(ctx, cluster, commit, version); handled {
+				version.handledETag = etags[name]
+			}
+			return nil
+		})
+	}
+
+	_ = readers.Wait() // no reader returns an error
+	return next
+}
+
+// pauseVersion identifies what the last poll found for one cluster.
+type pauseVersion struct {
+	// since is the start of the pause. lastEvent is the ID of the newest pause or resume not yet in the audit log; it reveals a
+	// pause that began and ended between two polls.
+	since, lastEvent string
+	// handledETag is the S3 ETag of the pause document when it was last read and needed no further action. The document is not
+	// read again while the bucket's object list shows this ETag.
+	handledETag string
+}
+
+const (
+	// noPauseETag stands for the ETag of a pause document that a listing has shown not to exist.
+	noPauseETag = "none"
+	// sinceUnknown is the start of a pause that could not be read. It differs from whatever is read next.
+	sinceUnknown = "unknown"
+)
+
+// minClustersToList is the number of clusters in a state store from which one listing replaces reading each pause document.
+const minClustersToList = 5
+
+// listPauses returns the ETag of each cluster's pause document, or noPauseETag if it has no such document. It lists the objects of
+// each state store that at least minClustersToList clusters share. Clusters in smaller stores, or in a store that cannot be listed,
+// are left out.
+func (w *Watcher) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
+	type store struct {
+		account access.Account
+		url     string
+	}
+	byStore := map[store][]desired.Cluster{}
+	for _, cluster := range clusters {
+		key := store{account: w.Access.AccountOf(cluster), url: topology.ParentFolder(cluster.ConfigBase)}
+		byStore[key] = append(byStore[key], leader.LocationOf(cluster).ToCluster())
+	}
+
+	etags := map[string]string{}
+	for _, sharing := range byStore {
+		if len(sharing) < minClustersToList {
+			continue
+		}
+
+		listed, err := w.listPausesBeside(ctx, sharing[0])
+		if err != nil {
+			continue // pollPause reads each of these pauses, and logs the error
+		}
+		for _, cluster := range sharing {
+			etags[cluster.Name] = cmp.Or(listed[cluster.Name], noPauseETag)
+		}
+	}
+	return etags
+}
+
+// listPausesBeside returns the ETags of all pause documents in a cluster's state store, by cluster name.
+func (w *Watcher) listPausesBeside(ctx context.Context, cluster desired.Cluster) (map[string]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, maxPausePoll)
+	defer cancel()
+
+	notes, err := w.Access.Notes(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return state.ListPauses(ctx, notes)
+}
+
+// pollPause reads the pause of one cluster, queues a reconcile if it differs from seen, and updates seen. It also audits new
+// events. It returns true if nothing is left to do until the pause changes again.
+func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit string, seen *pauseVersion) bool {
+	limited, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+
+	store, doc, err := w.readPause(limited, cluster)
+	if err != nil {
+		// The cluster's reconciles report the error. One more is forced once the pause is readable.
+		w.Log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err)
+		seen.since = sinceUnknown
+		return false
+	}
+
+	w.Board.SetPause(cluster.Name, doc.Pause)
+	if !w.Elector.IsLeader() {
+		return w.PlanOnly // any other service may yet become the leader
+	}
+
+	var since, lastEvent string
+	if doc.Pause != nil {
+		since = doc.Pause.Since.String()
+	}
+	if n := len(doc.Unaudited); n > 0 {
+		lastEvent = doc.Unaudited[n-1].ID
+	}
+	hasNewEvent := lastEvent != "" && lastEvent != seen.lastEvent
+	if since != seen.since || hasNewEvent {
+		w.Controller.Requeue(ctx, cluster.Name)
+	}
+	*seen = pauseVersion{since: since, lastEvent: lastEvent}
+
+	if len(doc.Unaudited) == 0 && doc.NewestRecord == "" {
+		return true
+	}
+	if commit == "" {
+		return false // an audit record needs a commit
+	}
+	if err := w.Audit.AppendPauses(limited, store, cluster.Name, commit, doc.Unaudited); err != nil {
+		w.Log.Warn("cannot write a pause or resume to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
+		return false
+	}
+	if err := w.Audit.AppendCommands(limited, store, cluster.Name, commit, doc.NewestRecord); err != nil {
+		w.Log.Warn("cannot write a command's record to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
+	}
+
+	w.Controller.FlushAuditLog(ctx)
+	return false
+}
+
+// readPause returns a cluster's folder of Quorate's state, and the pause document in it.
+func (w *Watcher) readPause(ctx context.Context, cluster desired.Cluster) (*state.Store, state.PauseState, error) {
+	store, err := w.Access.ClusterStore(ctx, cluster)
+	if err != nil {
+		return nil, state.PauseState{}, err
+	}
+	doc, err := store.PauseState(ctx)
+	if err != nil {
+		return nil, state.PauseState{}, err
+	}
+	return store, doc, nil
+}

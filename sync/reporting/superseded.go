@@ -1,0 +1,86 @@
+package reporting
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+)
+
+// endPending ends a cluster's pending statuses on earlier commits. A commit with the same change gets the final result of this
+// commit. A commit with another change is immediately marked as superseded. That is posted as a success, because its author did
+// nothing wrong and no Git host has a state for it.
+func (r *Reporter) endPending(ctx context.Context, commit string, want desired.Cluster, reported applyStatus) {
+	superseded := applyStatus{
+		state: commitstatus.Success,
+		text:  fmt.Sprintf("superseded by commit %s before its rollout ended; that commit gets the result", printable.ShortHash(commit)),
+	}
+
+	commits := []string{commit}
+	for _, old := range slices.Backward(r.cfg.Posted.Pending()) {
+		if old.Context != applyContext(want.Name) || old.Commit == commit {
+			continue
+		}
+
+		switch {
+		case r.digestAt(old.Commit, want.Name) != want.SpecDigest:
+			r.postApplyStatus(ctx, old.Commit, want.Name, superseded)
+		case reported.state != commitstatus.Pending:
+			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
+			reported.summary = r.summarizeChanges(ctx, want, reported.state, commits...)
+			r.postApplyStatus(ctx, old.Commit, want.Name, reported)
+		}
+		r.rollUpStale.Store(true) // the earlier commit's summary of all clusters may be able to end now
+	}
+}
+
+// digestCache caches the manifest digests of all clusters by commit. One commit can supersede another for all clusters, and the
+// earlier commit should then be parsed only once.
+type digestCache struct {
+	mu       sync.Mutex
+	byCommit map[digestKey]map[string]string
+}
+
+// A digestKey is a commit and the default state store, on which the digests also depend.
+type digestKey struct{ commit, store string }
+
+// maxDigestCommits is the number of commits at which the digestCache is cleared.
+const maxDigestCommits = 8
+
+// digestAt returns the SpecDigest of a cluster's manifests at a commit, or "" if they can no longer be read.
+func (r *Reporter) digestAt(commit, cluster string) string {
+	store := r.cfg.Promotion.CurrentRulebook().Rules.StateStore
+	cache := &r.digests
+	key := digestKey{commit: commit, store: store}
+
+	cache.mu.Lock()
+	digest := cache.byCommit[key][cluster]
+	cache.mu.Unlock()
+	if digest != "" {
+		return digest
+	}
+
+	units, err := r.cfg.Manifests.At(commit, store)
+	if err != nil {
+		r.cfg.Log.Warn("cannot read an earlier commit; it counts as superseded", "commit", commit, "error", err)
+		return ""
+	}
+
+	digests := map[string]string{}
+	for name, c := range manifests.Clusters(units) {
+		digests[name] = c.SpecDigest
+	}
+
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if cache.byCommit == nil || len(cache.byCommit) == maxDigestCommits {
+		cache.byCommit = map[digestKey]map[string]string{}
+	}
+	cache.byCommit[key] = digests
+	return digests[cluster]
+}

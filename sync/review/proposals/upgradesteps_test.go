@@ -1,0 +1,30 @@
+package proposals
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/test/framework/formattest"
+	"github.com/quorate/quorate/test/framework/statetest"
+)
+
+func TestUpgradeStepsSurviveARestart(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "upgrade-steps.json")
+	s, err := OpenUpgradeSteps(statetest.Document(t, file))
+	if err != nil || s.save("reviewed", map[int]string{34: "1.34.4"}) != nil {
+		t.Fatal("cannot save", err)
+	}
+	if s, err = OpenUpgradeSteps(statetest.Document(t, file)); err != nil {
+		t.Fatal(err)
+	}
+	for digest, want := range map[string]string{"reviewed": "1.34.4", "other": ""} {
+		if got := s.AddTo(desired.Cluster{SpecDigest: digest}).ReviewedSteps[34]; got != want {
+			t.Errorf("%s: the step is %q, want %q", digest, got, want)
+		}
+	}
+}
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "upgrade-steps.json", []reviewedUpgrade{})
+}
