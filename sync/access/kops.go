@@ -1,10 +1,14 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
@@ -13,7 +17,12 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/channel"
+	"github.com/quorate/quorate/desired/kopsfields"
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/records"
@@ -181,4 +190,155 @@ func (p *Provider) CheckKops(ctx context.Context, cluster desired.Cluster) (err 
 
 	p.foundKops.Store(key, true)
 	return nil
+}
+
+// The environment variables that say where kops may come from. They apply to the whole process; the --kops-* flags set them.
+// Lists are separated by commas.
+const (
+	KopsDirVariable     = "QUORATE_KOPS_DIR"
+	KopsSourcesVariable = "QUORATE_KOPS_SOURCES"
+	KopsMirrorVariable  = "QUORATE_KOPS_MIRROR"
+	KopsDigestsVariable = "QUORATE_KOPS_SHA256"
+)
+
+// DefaultKopsSources is the default of --kops-sources. It excludes downloads, because kops releases are not signed and kops
+// generates code that runs as root on every node.
+const DefaultKopsSources = "bundled,path"
+
+// kopsFinders has one finder for each configuration, so that all callers share downloads and digests.
+var kopsFinders sync.Map
+
+// NewKopsFinder returns a finder for the kops sources that the environment variables allow. It fails if those settings are
+// invalid.
+func NewKopsFinder() (*kopsbin.Finder, error) {
+	config, err := kopsConfig()
+	if err != nil {
+		return nil, err
+	}
+	if err := config.Validate(); err != nil {
+		return nil, err
+	}
+
+	finder, _ := kopsFinders.LoadOrStore(fmt.Sprintf("%q", config), kopsbin.NewFinder(config))
+	return finder.(*kopsbin.Finder), nil
+}
+
+// FindKops returns the kops binary of the given version, from the sources that the environment variables allow.
+func FindKops(ctx context.Context, version string) (kopsbin.Binary, error) {
+	finder, err := NewKopsFinder()
+	if err != nil {
+		return kopsbin.Binary{}, err
+	}
+	return finder.Find(ctx, version)
+}
+
+// kopsConfig builds the configuration of the kops finder from the environment variables.
+func kopsConfig() (kopsbin.Config, error) {
+	config := kopsbin.Config{Digests: splitList(strings.ToLower(os.Getenv(KopsDigestsVariable)))}
+	if cache, err := os.UserCacheDir(); err == nil { // without a home directory nothing is cached
+		config.Cache = filepath.Join(cache, "quorate", "kops-binaries")
+	}
+	if dir := os.Getenv(KopsDirVariable); dir != "" {
+		config.Dirs = []string{dir}
+	}
+
+	mirror := os.Getenv(KopsMirrorVariable)
+	for _, source := range splitList(cmp.Or(os.Getenv(KopsSourcesVariable), DefaultKopsSources)) {
+		switch source {
+		case "bundled":
+			dir, err := ProgramDir()
+			if err != nil {
+				return kopsbin.Config{}, err
+			}
+			config.Dirs = append(config.Dirs, dir)
+		case "path":
+			config.Dirs = append(config.Dirs, absolutePathDirs()...)
+		case "download":
+			config.Mirror = cmp.Or(mirror, kopsbin.Releases)
+		case "none": // it only replaces the default
+		default:
+			return kopsbin.Config{}, fmt.Errorf("--kops-sources %q: use bundled, path, download or none", source)
+		}
+	}
+
+	if mirror != "" && config.Mirror == "" {
+		return kopsbin.Config{}, fmt.Errorf("--kops-mirror has no effect without downloads: set --kops-sources %s,download",
+			DefaultKopsSources)
+	}
+	return config, nil
+}
+
+// ProgramDir returns the directory of the running binary, where a release keeps the programs that belong to it.
+func ProgramDir() (string, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return "", fmt.Errorf("find the directory of quorate: %w", err)
+	}
+
+	program, err = filepath.EvalSymlinks(program)
+	if err != nil {
+		return "", fmt.Errorf("find the directory of quorate: %w", err)
+	}
+	return filepath.Dir(program), nil
+}
+
+// absolutePathDirs returns the absolute directories of $PATH. A relative one could be a checkout of a pull request.
+func absolutePathDirs() []string {
+	dirs := filepath.SplitList(os.Getenv("PATH"))
+	return slices.DeleteFunc(dirs, func(dir string) bool { return !filepath.IsAbs(dir) })
+}
+
+func splitList(list string) []string {
+	return strings.Fields(strings.ReplaceAll(list, ",", " "))
+}
+
+// ExpandTemplates returns a function that expands templates with a kops binary from the allowed sources. The function works until
+// ctx ends. Results are cached in the user's cache directory.
+func ExpandTemplates(ctx context.Context) templates.ExpandFunc {
+	return func(in templates.Input) ([]byte, []kopsspec.Problem, error) {
+		return expander().Expand(ctx, in)
+	}
+}
+
+var expander = sync.OnceValue(func() *templates.Expander {
+	return &templates.Expander{Find: FindKops, Cache: newUserCache("templates")}
+})
+
+// KopsSchema returns a function that asks kops which manifest fields it knows. The function works until ctx ends. Results are
+// cached in the user's cache directory.
+func KopsSchema(ctx context.Context) desired.SchemaFunc {
+	return func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
+		return schemaProber().Schema(ctx, version, documents)
+	}
+}
+
+// KopsSchema returns a function that asks kops which manifest fields it knows. If a test or the demo replaces kops, it returns
+// Environment.Schema, which may be nil.
+func (p *Provider) KopsSchema(ctx context.Context) desired.SchemaFunc {
+	if env := p.cfg.Environment; env.Renderer != nil || env.Kops != nil {
+		return env.Schema
+	}
+	return KopsSchema(ctx)
+}
+
+var schemaProber = sync.OnceValue(func() *kopsfields.Prober {
+	return &kopsfields.Prober{Find: FindKops, Cache: newUserCache("fields")}
+})
+
+// NewChannelFetcher returns a function that fetches kops channels from the hosts that the process's environment variables allow.
+func NewChannelFetcher() channel.Fetch {
+	return channel.NewFetcher(os.Getenv("AWS_ENDPOINT_URL"), allowedHosts()...)
+}
+
+// allowedHosts returns the additional hosts from which channels, checksums and image digests may be fetched.
+func allowedHosts() []string {
+	return strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
+}
+
+// Channels returns the function that fetches kops channels, or the replacement that a test or the demo has configured.
+func (p *Provider) Channels() channel.Fetch {
+	if replaced := p.cfg.Environment.Channel; replaced != nil {
+		return replaced
+	}
+	return NewChannelFetcher()
 }

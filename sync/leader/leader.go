@@ -2,7 +2,7 @@
 //
 // The services compete for one lease in S3, next to a state store of their clusters. The holder reconciles and posts statuses.
 // The others are standbys, and forward HTTP requests to it. This is unrelated to etcd's leader. Start with [Elector.Await];
-// standby.go reports the health of a standby, and failover.go decides when a leader resigns. The leader takes the lease of
+// failover.go compares the health of the replicas, and decides when a leader resigns. The leader takes the lease of
 // each cluster through [ClusterLeases].
 package leader
 

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -119,5 +120,43 @@ func TestARolloutThatNeverStartedPassesOnWhatItInherited(t *testing.T) {
 	next.inheritFrom(waited, render.Plan{}, stages)
 	if !maps.Equal(next.Inherited, want) {
 		t.Errorf("Inherited = %v, want %v", next.Inherited, want)
+	}
+}
+
+func TestFindLastChange(t *testing.T) {
+	change := Record{Digest: "current", Commit: "head", CommitRange: CommitRange{Commits: []changelog.Commit{{Hash: "old"}, {Hash: "own"}}}}
+	maintenance := Record{Digest: "current", Commit: "head", CommitRange: CommitRange{Base: "base"}}
+
+	for name, c := range map[string]struct {
+		records []Record
+		digest  string
+		want    string
+	}{
+		"a rollout has several commits": {
+			records: []Record{change},
+			digest:  "current",
+			want:    "own",
+		},
+		"maintenance has followed": {
+			records: []Record{maintenance, change},
+			digest:  "current",
+			want:    "own",
+		},
+		"only records of maintenance are left": {
+			records: []Record{maintenance},
+			digest:  "current",
+			want:    "base",
+		},
+		"the manifests have become invalid since": {
+			records: []Record{change},
+		},
+		"there are no records": {
+			digest: "current",
+		},
+	} {
+		tracker := Tracker{clusters: map[string][]Record{"ha": c.records}}
+		if got := tracker.FindLastChange("ha", c.digest); got != c.want {
+			t.Errorf("%s: last change = %q, want %q", name, got, c.want)
+		}
 	}
 }

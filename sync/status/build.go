@@ -1,8 +1,11 @@
 package status
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/mod/semver"
 
@@ -116,4 +119,84 @@ func (in Input) isBlocking(c condition.Condition) bool {
 		return false // a halt blocks only after the rollback, and only if no fix is pending
 	}
 	return c.Until.IsZero() // with a deadline, Quorate acts by itself at that time
+}
+
+func (in Input) describeOperation() Operation {
+	operation := Operation{
+		Kind:      in.operationKind(),
+		InFlight:  in.isInFlight(),
+		StepsDone: len(in.Report.CompletedRefs()),
+		Steps:     len(in.Report.Outcomes),
+		Restore:   in.Restore,
+		Halted:    in.Report.Halted() && !in.Report.Superseded,
+	}
+
+	if step := in.Plan.UpgradeStep; step != nil {
+		operation.UpgradeStep = fmt.Sprintf("upgrade step %d of %d, to %s", step.Number, step.Total, step.Version)
+	}
+	if operation.Halted {
+		operation.Halt = in.Report.Halts[0].Reason
+	}
+	if in.Irreversible {
+		operation.Halt = operation.Halt.WithoutRevert()
+	}
+	return operation
+}
+
+// operationKind returns the first kind that applies, in order of precedence.
+func (in Input) operationKind() OperationKind {
+	switch {
+	case in.Plan.IsTeardown() && !in.Deleted:
+		return Teardown
+	case in.Restore.IsSet():
+		return Restore
+	case in.Plan.Stops():
+		return Stop
+	case in.Drift.Correcting:
+		return DriftCorrection
+	case len(in.Rollout.Stages) > 0, in.Report.Rollout.RolloutActive, in.Report.Halted():
+		return Rollout
+	case !in.Plan.Empty():
+		return Update
+	case slices.ContainsFunc(in.Report.Repairs, isActiveRepair):
+		return Repair
+	}
+	return ""
+}
+
+// isActiveRepair reports whether Quorate or AWS is working on the repair. It is false for a repair that only tells a user what
+// to do.
+func isActiveRepair(r apply.Repair) bool { return r.Acted || !r.Reason.Who.IsPerson() }
+
+// withProgressDeadline makes a status Blocked once its work has exceeded the progress deadline. A status that already says why
+// nothing moves stays as it is.
+func (in Input) withProgressDeadline(s Status) Status {
+	if in.Report.StalledFor == 0 {
+		return s
+	}
+
+	// A resource that has reached a limit does not explain why the others wait.
+	var wait condition.Condition
+	if i := slices.IndexFunc(s.Conditions, func(c condition.Condition) bool { return !c.IsLimit() }); i >= 0 {
+		wait = s.Conditions[i]
+	}
+	isOnlyLimited := s.Sync == Blocked && s.SyncReason().IsLimit() && wait.IsSet() && !in.isBlocking(wait)
+	if s.Sync != Progressing && !isOnlyLimited {
+		return s
+	}
+
+	cause := "each reconcile finds the same changes to make"
+	if wait.IsSet() {
+		cause = wait.Cause()
+	}
+	remedy := cmp.Or(wait.Remedy(), "remove the cause of that wait; quorate check lists what fails")
+
+	exceeded := condition.Of(condition.ProgressDeadlineExceeded,
+		"time", in.Report.StalledFor.Truncate(time.Minute),
+		"wait", cause,
+		"remedy", remedy,
+	)
+	s.Conditions = slices.Insert(s.Conditions, 0, exceeded.WithSince(in.Report.QuietSince))
+	s.Sync = Blocked
+	return s
 }
