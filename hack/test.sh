@@ -90,7 +90,7 @@ presubmit() {
 # cluster and drains a worker. The detector makes tests ten times as slow, so soak_race has the rest.
 race() {
 	go_test -race -timeout=20m -run='^TestNotReadyWorkerIsDrainedBeforeTermination$' ./sync/reconcile &&
-		go_test -race -timeout=20m -skip='^TestRuleScripts' ./sync ./sync/{leader,queue,schedule,state,reconcile/lease,view/notify}
+		go_test -race -timeout=20m -skip='^TestRuleScripts' ./sync ./sync/{leader,publishing,queue,schedule,state,reconcile/lease,view/notify}
 }
 
 all() {

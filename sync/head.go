@@ -66,12 +66,7 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit) (next git
 
 	// There is no fingerprint if signatures are not required.
 	if fingerprint != "" {
-		g.reporter.Post(ctx, commitstatus.Status{
-			Commit:      head.Hash,
-			Context:     signaturesContext,
-			State:       commitstatus.Success,
-			Description: "signed with the trusted key " + fingerprint,
-		})
+		g.reporter.PostState(ctx, head.Hash, signaturesContext, commitstatus.Success, "signed with the trusted key "+fingerprint)
 	}
 
 	if last != "" && last != head.Hash {

@@ -194,10 +194,9 @@ var importRules = map[string]importRule{
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "apply/input", "internal/condition", "desired", "internal/kopsbin", "desired/templates", "diff",
-			"diff/render", "internal/awsapi", "internal/awscall", "internal/batch", "internal/confirm", "internal/durable",
-			"internal/etcdbackup", "internal/format", "internal/prices", "internal/printable", "internal/watchdog", "sync/...",
-			"internal/topology",
+			"actual/health", "apply", "apply/input", "internal/condition", "desired", "internal/kopsbin", "diff/render",
+			"internal/awsapi", "internal/awscall", "internal/batch", "internal/durable", "internal/prices", "internal/printable",
+			"internal/watchdog", "sync/...",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
@@ -216,10 +215,34 @@ var importRules = map[string]importRule{
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "internal/condition", "internal/awscall", "internal/durable", "internal/format", "internal/kopsstore", "internal/netutil",
-			"internal/watchdog", "sync/reconcile/lease", "sync/state", "internal/topology",
+			"apply", "internal/condition", "internal/awscall", "internal/durable", "internal/format", "internal/kopsstore",
+			"internal/netutil", "internal/watchdog", "sync/reconcile/lease", "sync/state", "internal/topology", "desired",
+			"internal/printable",
 		},
-		"it elects a leader without knowing what the leader does",
+		"it elects a leader and takes its leases, without knowing what the leader does with them",
+	},
+	"sync/pauses": {
+		[]string{
+			"desired", "internal/topology", "internal/watchdog", "sync/access", "sync/audit/recording", "sync/leader", "sync/state",
+			"sync/view/web",
+		},
+		"it watches pauses, and reaches the loop through an interface of its own",
+	},
+	"sync/publishing": {
+		[]string{
+			"actual/health", "desired", "internal/awscall", "internal/condition", "internal/format", "internal/printable", "sync/access",
+			"sync/audit", "sync/audit/recording", "sync/git/gitrepo", "sync/leader", "sync/reconcile/records", "sync/state",
+			"sync/status", "sync/view/metrics", "sync/view/notify", "sync/view/web",
+		},
+		"it hands a status to its outputs, and does not interpret a reconcile itself",
+	},
+	"sync/reporting": {
+		[]string{
+			"apply", "desired", "internal/batch", "internal/condition", "internal/printable", "internal/watchdog", "sync/audit",
+			"sync/git/gitrepo", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/leader", "sync/promotion",
+			"sync/reconcile", "sync/reconcile/planning", "sync/status", "sync/view/statustext",
+		},
+		"it turns results into commit statuses, and does not decide when a cluster is reconciled",
 	},
 	"sync/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
@@ -236,7 +259,7 @@ var importRules = map[string]importRule{
 	"sync/backups": {
 		[]string{
 			"internal/condition", "desired", "internal/awscall", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
-			"sync/state",
+			"sync/state", "internal/watchdog", "sync/hosts/commitstatus",
 		},
 		"it lists and verifies backups, and makes no decisions about plans",
 	},
@@ -280,8 +303,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/records": {
 		[]string{
-			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi",
-			"sync/reconcile/identity", "sync/state", "internal/groupstatus",
+			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "sync/reconcile/identity",
+			"sync/state", "internal/groupstatus", "internal/confirm", "sync/status",
 		},
 		"it stores records, and makes no decisions",
 	},
@@ -304,6 +327,13 @@ var importRules = map[string]importRule{
 			"sync/status", "sync/rollouts", "sync/view/statustext", "internal/topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
+	},
+	"sync/review/proposals": {
+		[]string{
+			"desired", "internal/condition", "internal/prices", "sync/access", "sync/reconcile", "sync/reconcile/identity",
+			"sync/reconcile/planning", "sync/rules", "sync/state",
+		},
+		"it plans with read-only access to AWS, and does not depend on the Git host",
 	},
 	"sync/schedule": {nil, "it decides when a cluster is reconciled, without knowing what a reconcile does"},
 	"sync/state": {
@@ -365,6 +395,15 @@ var importRules = map[string]importRule{
 		[]string{"diff", "internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
+	"sync/audit/recording": {
+		[]string{
+			"apply", "apply/input", "desired", "diff", "internal/awsapi", "internal/condition", "internal/printable", "internal/topology",
+			"internal/watchdog", "sync/audit", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests", "sync/reconcile",
+			"sync/reconcile/drift", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/schedule", "sync/state",
+			"sync/status",
+		},
+		"it converts results into records, so that package audit need not know the reconcile",
+	},
 	"sync/bundle": {
 		[]string{"internal/condition", "diff", "internal/printable", "sync/status", "sync/view/findings", "internal/topology"},
 		"it redacts what it is given, and reads nothing itself",
@@ -385,7 +424,10 @@ var importRules = map[string]importRule{
 		viewReason,
 	},
 	"sync/rollouts": {
-		[]string{"internal/condition", "diff", "diff/render", "internal/printable", "sync/git/changelog", "sync/state", "sync/status", "internal/topology"},
+		[]string{
+			"internal/condition", "diff", "diff/render", "internal/printable", "sync/git/changelog", "sync/state", "sync/status",
+			"internal/topology", "desired", "sync/hosts/host",
+		},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},
 	"sync/view/statustext": {
@@ -394,9 +436,9 @@ var importRules = map[string]importRule{
 	},
 	"sync/view/web": {
 		[]string{
-			"actual/health", "internal/condition", "diff", "diff/render", "internal/durable", "internal/netutil", "internal/printable", "internal/watchdog", "internal/zoneloss",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/rules", "sync/state", "sync/status", "sync/audit",
-			"sync/rollouts",
+			"actual/health", "internal/condition", "diff", "diff/render", "internal/durable", "internal/netutil", "internal/printable",
+			"internal/watchdog", "internal/zoneloss", "sync/git/manifests", "sync/hosts/commitstatus", "sync/rules", "sync/state",
+			"sync/status", "sync/audit", "sync/rollouts", "sync/backups",
 		},
 		"it shows statuses and the plans of pull requests, and page views must never cause AWS calls",
 	},
@@ -585,6 +627,8 @@ var mayImportParent = map[string]string{
 	"actual/discovery": "it reads the state that package actual defines, and actual does not import it",
 	"actual/health":    "it judges the observation that package actual defines, and actual does not import it",
 	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
+
+	"sync/audit/recording": "it writes the records that package audit defines, and audit does not import it",
 }
 
 // libraryRules restrict which packages may import a third-party library.

@@ -35,12 +35,7 @@ func (s applyStatus) description() string { return s.summary + s.text }
 
 // postApplyStatus posts the status that shows whether a commit was applied to a cluster.
 func (r *Reporter) postApplyStatus(ctx context.Context, commit, cluster string, reported applyStatus) {
-	r.Post(ctx, commitstatus.Status{
-		Commit:      commit,
-		Context:     applyContext(cluster),
-		State:       reported.state,
-		Description: reported.description(),
-	})
+	r.PostState(ctx, commit, applyContext(cluster), reported.state, reported.description())
 }
 
 // A Reconcile is one reconcile of a cluster, as the statuses see it. A cluster has one at a time.
@@ -264,22 +259,18 @@ func (r *Reporter) summarizeChanges(ctx context.Context, want desired.Cluster, s
 // reportDrift posts the commit status that says whether AWS still matches a cluster's applied manifests. "no drift" is posted
 // only once per commit, because repeating it would make the Git notes grow without bound.
 func (r *Reporter) reportDrift(ctx context.Context, run Reconcile, result reconcile.Result) {
-	if why := result.Planned.KopsDrift; why.IsSet() && result.Err == nil {
+	if result.Err != nil {
+		return
+	}
+
+	if why := result.Planned.KopsDrift; why.IsSet() {
 		run.cluster.noDriftCommit = ""
 		r.recordDrift(run, commitstatus.Failure) // a failure is always posted
-		r.Post(ctx, commitstatus.Status{
-			Commit:      run.commit,
-			Context:     reconcile.DriftContext(run.want.Name),
-			State:       commitstatus.Failure,
-			Description: commitstatus.Describe(why),
-		})
+		r.PostFailure(ctx, run.commit, reconcile.DriftContext(run.want.Name), commitstatus.Failure, why)
 		return
 	}
 
 	report := result.Planned.Drift
-	if result.Err != nil {
-		return
-	}
 	if report == nil || result.Planned.Plan.IsTeardown() {
 		return
 	}
@@ -301,12 +292,7 @@ func (r *Reporter) reportDrift(ctx context.Context, run Reconcile, result reconc
 		run.cluster.noDriftCommit = run.commit
 	}
 
-	r.Post(ctx, commitstatus.Status{
-		Commit:      run.commit,
-		Context:     reconcile.DriftContext(run.want.Name),
-		State:       state,
-		Description: text,
-	})
+	r.PostState(ctx, run.commit, reconcile.DriftContext(run.want.Name), state, text)
 }
 
 // recordDrift saves a cluster's drift state for the commit status that summarizes all clusters, and reports whether the drift

@@ -51,12 +51,7 @@ func (r *Reporter) ReportManifests(ctx context.Context, commit string, old, unit
 			why := condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(problems))
 			r.PostFailure(ctx, commit, manifestsContext(path), commitstatus.Failure, why)
 		case len(old[path].Errors()) > 0:
-			r.Post(ctx, commitstatus.Status{
-				Commit:      commit,
-				Context:     manifestsContext(path),
-				State:       commitstatus.Success,
-				Description: "the manifests are valid",
-			})
+			r.PostState(ctx, commit, manifestsContext(path), commitstatus.Success, "the manifests are valid")
 		}
 	}
 }
@@ -89,17 +84,14 @@ func (r *Reporter) ReportUnreadableRules(ctx context.Context, commit string, err
 // ReportRules posts a status if the rules of a commit are invalid or differ from the current ones. unenforced, if set, is why the Git
 // host may not enforce the approvals that they ask for.
 func (r *Reporter) ReportRules(ctx context.Context, commit string, book promotion.Rulebook, unenforced condition.Condition) {
-	valid := commitstatus.Status{Commit: commit, Context: rulesContext, State: commitstatus.Success}
 	switch {
 	case len(book.Problems) > 0:
 		r.PostFailure(ctx, commit, rulesContext, commitstatus.Failure, book.InvalidReason())
 	case unenforced.IsSet():
 		r.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
-		valid.Description = commitstatus.Describe(unenforced.Prefix("warning: "))
-		r.Post(ctx, valid)
+		r.PostState(ctx, commit, rulesContext, commitstatus.Success, commitstatus.Describe(unenforced.Prefix("warning: ")))
 	case book.Text != r.cfg.Promotion.CurrentRulebook().Text:
-		valid.Description = book.Summary()
-		r.Post(ctx, valid)
+		r.PostState(ctx, commit, rulesContext, commitstatus.Success, book.Summary())
 	}
 }
 
@@ -109,12 +101,7 @@ func (r *Reporter) ReportOverride(ctx context.Context, commit string, result rec
 		return
 	}
 
-	r.Post(ctx, commitstatus.Status{
-		Commit:      commit,
-		Context:     rulesContext,
-		State:       commitstatus.Success,
-		Description: result.Verdict.Reason.String(),
-	})
+	r.PostState(ctx, commit, rulesContext, commitstatus.Success, result.Verdict.Reason.String())
 	r.rollUpStale.Store(true)
 }
 

@@ -183,12 +183,12 @@ func (r *Reporter) Post(ctx context.Context, posted commitstatus.Status) {
 	}
 }
 
+// PostState posts a status with the context name and a description, like [Reporter.Post].
+func (r *Reporter) PostState(ctx context.Context, commit, name string, state commitstatus.State, text string) {
+	r.Post(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: text})
+}
+
 // PostFailure posts a status with the context name that says why a commit is not applied.
 func (r *Reporter) PostFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
-	r.Post(ctx, commitstatus.Status{
-		Commit:      commit,
-		Context:     name,
-		State:       state,
-		Description: commitstatus.Describe(why),
-	})
+	r.PostState(ctx, commit, name, state, commitstatus.Describe(why))
 }

@@ -125,12 +125,8 @@ func (r *Reporter) endRollUps(ctx context.Context, head string) {
 		}
 
 		if !pending {
-			r.Post(ctx, commitstatus.Status{
-				Commit:      old.Commit,
-				Context:     old.Context,
-				State:       state,
-				Description: fmt.Sprintf("no longer in progress; commit %s has the current state", printable.ShortHash(head)),
-			})
+			text := fmt.Sprintf("no longer in progress; commit %s has the current state", printable.ShortHash(head))
+			r.PostState(ctx, old.Commit, old.Context, state, text)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/state"
@@ -55,7 +56,7 @@ func (c Cluster) explainAll(conditions []condition.Condition) (all []status.Expl
 
 // Text returns the sentence to show for a cluster that has no problem to report.
 func (c Cluster) Text() string {
-	text := "In sync with commit " + shortHash(c.Commit.Hash)
+	text := "In sync with commit " + printable.ShortHash(c.Commit.Hash)
 	if len(c.Notices) > 0 {
 		text += "; " + condition.Join(condition.Fold(c.Notices)).String()
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -166,8 +167,8 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 		Data:  data,
 	}
 	if commit != "" {
-		history.Title = cluster + " at " + shortHash(commit)
-		history.Path = []breadcrumb{clusterCrumb(cluster), historyCrumb(cluster), {Name: shortHash(commit)}}
+		history.Title = cluster + " at " + printable.ShortHash(commit)
+		history.Path = []breadcrumb{clusterCrumb(cluster), historyCrumb(cluster), {Name: printable.ShortHash(commit)}}
 	}
 	return history, true
 }
@@ -193,12 +194,12 @@ func (b *Board) runPage(cluster, commit, id string) (page, bool) {
 
 	began := runs[i].Record.Began.UTC().Format("2006-01-02 15:04:05")
 	return page{
-		Title: "Reconcile of " + cluster + " at " + shortHash(commit) + ", " + began,
+		Title: "Reconcile of " + cluster + " at " + printable.ShortHash(commit) + ", " + began,
 		Data:  runs[i],
 		Path: []breadcrumb{
 			clusterCrumb(cluster),
 			historyCrumb(cluster),
-			{Name: shortHash(commit), At: "runs/" + cluster + "/" + commit},
+			{Name: printable.ShortHash(commit), At: "runs/" + cluster + "/" + commit},
 			{Name: began},
 		},
 	}, true

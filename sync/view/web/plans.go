@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 const (
@@ -175,10 +176,10 @@ func (s *Plans) planPage(head, cluster string) (page, bool) {
 	}
 
 	return page{
-		Title: "Plan of " + cluster + " at " + shortHash(head),
+		Title: "Plan of " + cluster + " at " + printable.ShortHash(head),
 		Data:  plan,
 		Path: []breadcrumb{
-			{Name: "Plans of " + shortHash(head), At: "plans/" + head},
+			{Name: "Plans of " + printable.ShortHash(head), At: "plans/" + head},
 			{Name: cluster},
 		},
 	}, true
@@ -191,6 +192,6 @@ func (s *Plans) commitPage(head string) (page, bool) {
 		return page{}, false
 	}
 
-	title := "Plans of " + shortHash(head)
+	title := "Plans of " + printable.ShortHash(head)
 	return page{Title: title, Path: []breadcrumb{{Name: title}}, Data: plans}, true
 }

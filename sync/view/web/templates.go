@@ -30,7 +30,7 @@ var templateFuncs = template.FuncMap{
 	"margins":         formatMargins,
 	"missingVolumes":  describeMissingVolumes,
 	"count":           status.FormatCount,
-	"short":           shortHash,
+	"short":           printable.ShortHash,
 	"zoneLossColumns": zoneloss.Columns,
 	"splitAtGuide":    splitAtGuide,
 	"join":            strings.Join,
@@ -118,5 +118,3 @@ func withVerb(names []string) string {
 	}
 	return printable.JoinWithAnd(names) + " are"
 }
-
-func shortHash(commit string) string { return commit[:min(len(commit), 10)] }
