@@ -6,6 +6,7 @@ package status
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -263,6 +264,12 @@ func OfRepository(name, commit string, problems ...condition.Condition) Status {
 // StoredFileName is the file name of a [Stored] status in a cluster's folder of Quorate's state.
 const StoredFileName = "status.json"
 
+// WasCutShort reports whether the service began to shut down before the reconcile had succeeded. Such a reconcile reports nothing
+// about its cluster, because a canceled request can look like any failure or wait. Only the steps that it ran are audited.
+func (s Status) WasCutShort(ctx context.Context) bool {
+	return ctx.Err() != nil && !s.Applied
+}
+
 // Stored is the copy of a cluster's status that the service keeps in the state store. It lets a command without --server show
 // the same status. It also tells a command that a service manages the cluster.
 type Stored struct {
@@ -276,3 +283,55 @@ type Stored struct {
 	// still running.
 	Service string `json:"service"`
 }
+
+// These take the place of the cluster name in notifications about reviews, and in notifications and audit records about the whole
+// repository. A cluster's name always contains a dot.
+const (
+	ReviewsName    = "reviews"
+	RepositoryName = "repository"
+)
+
+// OfReviews returns a status for the reviews of pull requests, so that their failure and recovery are notified like a cluster's.
+// problem is zero if they work. The status has no health and no commit.
+func OfReviews(problem condition.Condition) Status {
+	if !problem.IsSet() {
+		return Status{Name: ReviewsName, Sync: Synced, Applied: true}
+	}
+	return Status{Name: ReviewsName, Sync: Failed, Conditions: []condition.Condition{problem}}
+}
+
+// A ServiceState says whether a service manages a cluster.
+type ServiceState string
+
+// The values of [ServiceState].
+const (
+	// ServiceRunning means that the service has a leader, which keeps renewing its lease.
+	ServiceRunning ServiceState = "Running"
+	// ServicePlanOnly is reported only by that service itself, because it writes nothing to the state store.
+	ServicePlanOnly ServiceState = "PlanOnly"
+	// ServiceStopped means that the last leader has shut down or died, and that no standby has taken over.
+	ServiceStopped ServiceState = "Stopped"
+	// ServiceNone means that no service has reconciled the cluster, or that its manifests have left the service's repository.
+	ServiceNone ServiceState = "None"
+	// ServiceUnknown means that the state store cannot be read.
+	ServiceUnknown ServiceState = "Unknown"
+)
+
+// A Service describes the quorate run that manages a cluster.
+type Service struct {
+	State ServiceState `json:"state"`
+	// Host is the host name of the last leader. In Kubernetes, that is the name of its pod.
+	Host string `json:"host,omitempty"`
+	// Source is the repository without credentials, the ref and the folder, as in: https://example.com/a.git branch "main" prod.
+	Source string `json:"source,omitempty"`
+	// LastSeen is when a stopped service last wrote its lease, by its own clock. It is zero in the other states.
+	LastSeen time.Time `json:"lastSeen,omitzero"`
+	// HasOtherManifests is set by a command whose sync state is about local manifests that differ from the service's.
+	HasOtherManifests bool `json:"-"`
+}
+
+// Manages reports whether a service applies commits to the cluster, or will when it runs again.
+func (s Service) Manages() bool { return s.State == ServiceRunning || s.State == ServiceStopped }
+
+// IsRunning reports whether a service is known to reconcile the cluster, even if it only plans.
+func (s Service) IsRunning() bool { return s.State == ServiceRunning || s.State == ServicePlanOnly }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
@@ -25,7 +27,7 @@ type Cluster struct {
 	// appears only in Conditions.
 	Pause *state.Pause `json:"pause,omitempty"`
 	// Backups is set if the service is configured to test-restore the cluster's etcd backups.
-	Backups []Backup `json:"backups,omitempty"`
+	Backups []backups.Summary `json:"backups,omitempty"`
 	// EstimatedEnd is the estimated time at which the rolling updates of all instance groups finish. It is zero unless a
 	// change is running.
 	EstimatedEnd time.Time `json:"ends,omitzero"`
@@ -54,7 +56,7 @@ func (c Cluster) explainAll(conditions []condition.Condition) (all []status.Expl
 
 // Text returns the sentence to show for a cluster that has no problem to report.
 func (c Cluster) Text() string {
-	text := "In sync with commit " + shortHash(c.Commit.Hash)
+	text := "In sync with commit " + printable.ShortHash(c.Commit.Hash)
 	if len(c.Notices) > 0 {
 		text += "; " + condition.Join(condition.Fold(c.Notices)).String()
 	}
