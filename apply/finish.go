@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
@@ -53,7 +54,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		cleanup := condition.Of(condition.LeftToNext, "why", "the permissions that only the old nodes needed can now be removed")
 		report.NotReady = append(report.NotReady, cleanup)
 	}
-	if applied && report.State() == Done && diff.MayStopSparingNodes(e.in.Want, e.in.Kubernetes.Addons) {
+	if applied && report.State() == Done && addons.MayStopSparingNodes(e.in.Want, e.in.Kubernetes.Addons) {
 		cleanup := condition.Of(condition.LeftToNext, "why", "Cilium has the new tags, so its addon can get needsRollingUpdate back")
 		report.NotReady = append(report.NotReady, cleanup)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/membership"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -79,7 +80,7 @@ func (e *executor) checkRunningEtcdManagers(ctx context.Context, current health.
 			if err != nil {
 				return fmt.Errorf("read the boot files of %s: %w", instance.ID, err)
 			}
-			if refusal := diff.CheckEtcdManager(group.Tags[topology.TagGroup], files); refusal.IsSet() {
+			if refusal := membership.CheckEtcdManager(group.Tags[topology.TagGroup], files); refusal.IsSet() {
 				return condition.Fail(refusal)
 			}
 		}

@@ -60,7 +60,7 @@ func (e *executor) withStepPermits(ctx context.Context, change diff.Change) cont
 	case change.Effect == diff.Delete, change.Effect == diff.Replace:
 		return e.withPermits(ctx, disruption.Teardown, disruption.Start)
 	case onGroup:
-		// A change that would make Auto Scaling terminate workers at once is planned as a roll; see diff/surplus.go and diff/spread.go.
+		// A change that would make Auto Scaling terminate workers at once is planned as a roll; see package diff/nodes.
 		return e.workerGate.WithPermits(ctx, disruption.Start, group.Ref())
 	case change.Ref.Kind == topology.KindLoadBalancer, change.Ref.Kind == topology.KindClassicELB:
 		// A load balancer can lose a listener or a subnet.

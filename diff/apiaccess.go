@@ -10,12 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// The ports of the Kubernetes API's load balancer.
-const (
-	apiPort            = 443
-	apiPassthroughPort = 8443
-	kopsControllerPort = 3988
-)
+// kopsControllerPort is the port at which the API's load balancer serves kops-controller.
+const kopsControllerPort = 3988
 
 // The settings in the completed cluster spec that determine how the Kubernetes API is reached.
 const (
@@ -38,7 +34,7 @@ type apiAccess struct {
 // readAPIAccess extracts the API access settings from the completed cluster spec. It returns false if that file is missing or
 // invalid.
 func readAPIAccess(t topology.Topology) (apiAccess, bool) {
-	file, found := topology.Find[topology.StoreFile](t, clusterFileRef)
+	file, found := topology.Find[topology.StoreFile](t, CompletedSpecRef)
 	if !found {
 		return apiAccess{}, false
 	}
@@ -91,18 +87,18 @@ func (a apiAccess) blocksWorkers() bool { return a.certificate != "" && a.worker
 // classifyAPIAccess finds the settings in a change to the completed cluster spec that cut nodes or clients off from the
 // Kubernetes API. It gives each a message that explains the loss, and moves it to the front of c.Fields. Changes to other
 // resources are left alone.
-func (p Policy) classifyAPIAccess(c *Change) {
-	if c.Ref != clusterFileRef || len(c.Fields) == 0 {
+func (in Input) classifyAPIAccess(c *Change) {
+	if c.Ref != CompletedSpecRef || len(c.Fields) == 0 {
 		return
 	}
 
-	want, wantOK := readAPIAccess(p.want)
-	have, haveOK := readAPIAccess(p.have)
+	want, wantOK := readAPIAccess(in.Want)
+	have, haveOK := readAPIAccess(in.Have)
 	if !wantOK || !haveOK {
 		return
 	}
 
-	losses := slices.Concat(p.classifyDNSChange(want, have), classifyCertificateChange(want, have))
+	losses := slices.Concat(in.classifyDNSChange(want, have), classifyCertificateChange(want, have))
 	for _, loss := range losses {
 		c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Setting == loss.Setting })
 		c.Fields = slices.Insert(c.Fields, 0, loss)
@@ -119,7 +115,7 @@ func classifyCertificateChange(want, have apiAccess) []FieldChange {
 	field := newSettingChange(certificateSetting, want.certificate, have.certificate)
 	switch {
 	case want.blocksWorkers() && !have.blocksWorkers():
-		field.forbid(condition.Of(condition.WorkersBehindTLS))
+		field.Refuse(condition.Of(condition.WorkersBehindTLS))
 	case want.certificate != "" && have.certificate == "":
 		field.Reason = condition.Of(condition.APICertificateAdded)
 	case want.certificate == "" && have.certificate != "":

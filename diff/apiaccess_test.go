@@ -1,9 +1,11 @@
-package diff
+package diff_test
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -18,7 +20,7 @@ func (s apiSetup) build(t *testing.T) topology.Topology {
 	content := "metadata: {name: " + s.name + "}\nspec:\n  api: {loadBalancer: {class: Network, " + s.loadBalancer + "}}\n" +
 		"  externalDns: {provider: " + s.provider + "}\n  topology: {dns: {type: " + s.dns + "}}\n"
 	balancer := topology.LoadBalancer{Name: "api." + s.name}
-	resources := []topology.Resource{balancer, topology.StoreFile{Path: clusterFile, Content: content, Ownership: topology.Owned}}
+	resources := []topology.Resource{balancer, topology.StoreFile{Path: diff.CompletedSpecRef.Name, Content: content, Ownership: topology.Owned}}
 	if s.dns == "None" {
 		resources = append(resources, topology.Listener{LoadBalancer: balancer.Ref(), Port: 3988, Protocol: "TCP"})
 	}
@@ -62,18 +64,18 @@ func TestPlanReportsWhoLosesAPIAccess(t *testing.T) {
 		"no worse than it was before": {have: dns("None", certificate), want: dns("None", "sslCertificate: b")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			policy := Policy{ConfirmNetwork: func(_, _ string) (string, bool) { return "network-1", c.confirmed }}
-			plan := policy.Between(c.want.build(t), c.have.build(t), nil)
-			change := plan.Change(topology.StoreFile{Path: clusterFile}.Ref())
+			policy := diff.Policy{ConfirmNetwork: func(_, _ string) (string, bool) { return "network-1", c.confirmed }}
+			plan := planner.Between(policy, c.want.build(t), c.have.build(t), nil)
+			change := plan.Change(topology.StoreFile{Path: diff.CompletedSpecRef.Name}.Ref())
 			reason := change.Fields[0].Reason
 			if reason.MessageID != c.code || strings.Contains(reason.String(), "{") {
 				t.Errorf("want reason %q without unfilled placeholders, got %q: %s", c.code, reason.MessageID, reason)
 			}
-			if refused := change.Effect == Forbid; refused != c.refused || refused && change.Reason.MessageID != c.code {
+			if refused := change.Effect == diff.Forbid; refused != c.refused || refused && change.Reason.MessageID != c.code {
 				t.Errorf("unexpected effect %s with reason: %s", change.Effect, change.Reason)
 			}
 			losesAccess := c.code != "" && !c.refused
-			if risk := plan.RiskOf(change); (risk == RiskDestructive) != losesAccess {
+			if risk := plan.RiskOf(change); (risk == diff.RiskDestructive) != losesAccess {
 				t.Errorf("risk = %s, want destructive if and only if clients lose access", risk)
 			}
 		})
@@ -82,9 +84,9 @@ func TestPlanReportsWhoLosesAPIAccess(t *testing.T) {
 
 func TestTogglingTLSTerminationCutsAPIAccess(t *testing.T) {
 	passthrough, terminating := topology.Listener{Port: 443, Protocol: "TCP"}, topology.Listener{Port: 443, Protocol: "TLS"}
-	for code, fields := range map[condition.MessageID][]FieldChange{
-		condition.APICertificateAdded:   kindRules[topology.KindListener].compare(terminating, passthrough),
-		condition.APICertificateRemoved: kindRules[topology.KindListener].compare(passthrough, terminating),
+	for code, fields := range map[condition.MessageID][]diff.FieldChange{
+		condition.APICertificateAdded:   diff.Compare(terminating, passthrough),
+		condition.APICertificateRemoved: diff.Compare(passthrough, terminating),
 	} {
 		if fields[0].Reason.MessageID != code || !fields[0].CutsAccess() {
 			t.Errorf("want a change with reason %s that cuts access, got %+v", code, fields)

@@ -9,6 +9,47 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
+// An Effect is what applying a change does to a resource. Effects are ordered: if the fields of a resource have different
+// effects, the highest one applies.
+type Effect int
+
+const (
+	// None means that nothing differs.
+	None Effect = iota
+	// Create creates the resource.
+	Create
+	// InPlace updates the resource without touching any instance.
+	InPlace
+	// Roll replaces the instances of a group in a rolling update. Before it terminates a control-plane instance, Quorate checks
+	// that etcd would keep quorum. Only [Change.Old] says which instances go: an empty or a held group rolls out a template with none.
+	Roll
+	// Replace deletes the resource and creates a new one in its place.
+	Replace
+	// Delete deletes the resource.
+	Delete
+	// Retire deletes an etcd volume once a snapshot of it has completed. It appears only in a plan that deletes the whole
+	// cluster.
+	Retire
+	// Forbid marks a change that is refused. Its reason says why, and what to do instead.
+	Forbid
+)
+
+var effectNames = map[Effect]string{
+	None:    "none",
+	Create:  "create",
+	InPlace: "in-place",
+	Roll:    "roll",
+	Replace: "replace",
+	Delete:  "delete",
+	Retire:  "retire",
+	Forbid:  "forbid",
+}
+
+func (e Effect) String() string { return effectNames[e] }
+
+// MarshalText writes the effect's name.
+func (e Effect) MarshalText() ([]byte, error) { return []byte(e.String()), nil }
+
 // A Change is the difference between the desired and the actual state of one resource.
 type Change struct {
 	Ref    topology.Ref
@@ -18,8 +59,8 @@ type Change struct {
 	// Reason explains the effect, where the fields alone do not.
 	Reason condition.Condition
 
-	// Old lists the instances of a group that are to be replaced, oldest first, including those in a warm pool. No other
-	// package decides which instances are old.
+	// Old lists the instances of a group that are to be replaced, oldest first, including those in a warm pool. Only
+	// package diff/nodes decides which instances are old.
 	Old []OldInstance
 	// Relabeled lists the instances of a group that stay, and get new tags or node labels, oldest first.
 	Relabeled []RelabeledInstance `json:"-"`
@@ -45,7 +86,7 @@ type Change struct {
 
 // Partial returns the in-place change from c.Have to want, which is an intermediate state between c.Have and c.Want.
 func (c Change) Partial(want topology.Resource) Change {
-	fields := kindRules[c.Ref.Kind].compare(want, c.Have)
+	fields := Compare(want, c.Have)
 
 	// Keep only the fields that c has. The plan may have dropped a difference, such as a tag that a user added.
 	fields = slices.DeleteFunc(fields, func(f FieldChange) bool { return f.Effect != InPlace || !c.Has(f.Path) })
@@ -72,8 +113,8 @@ func (c Change) HasPrefix(prefix string) bool {
 	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return strings.HasPrefix(f.Path, prefix) })
 }
 
-// field returns the element of c.Fields with this path, so that the caller can modify it, or nil if there is none.
-func (c Change) field(path string) *FieldChange {
+// Field returns the element of c.Fields with this path, so that the caller can modify it, or nil if there is none.
+func (c Change) Field(path string) *FieldChange {
 	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
 	if i < 0 {
 		return nil
@@ -81,15 +122,15 @@ func (c Change) field(path string) *FieldChange {
 	return &c.Fields[i]
 }
 
-// forbid marks the change as refused for the given reason.
-func (c *Change) forbid(reason condition.Condition) {
+// Refuse marks the change as refused for the given reason.
+func (c *Change) Refuse(reason condition.Condition) {
 	c.Effect = Forbid
 	c.Reason = reason
 }
 
-// updateEffect raises c.Effect to the strongest effect among c.Fields (in place < roll < replace < forbid), and takes the reason
+// UpdateEffect raises c.Effect to the strongest effect among c.Fields (in place < roll < replace < forbid), and takes the reason
 // from that field.
-func (c *Change) updateEffect() {
+func (c *Change) UpdateEffect() {
 	for _, f := range c.Fields {
 		if f.Effect <= c.Effect {
 			continue
@@ -103,22 +144,22 @@ func (c *Change) updateEffect() {
 	}
 }
 
-// recomputeEffect derives c.Effect and c.Reason from c.Fields again. Unlike updateEffect, it can lower the effect.
-func (c *Change) recomputeEffect() {
+// RecomputeEffect derives c.Effect and c.Reason from c.Fields again. Unlike UpdateEffect, it can lower the effect.
+func (c *Change) RecomputeEffect() {
 	c.Effect = None
 	c.Reason = condition.Condition{}
-	c.updateEffect()
+	c.UpdateEffect()
 }
 
-// allowAs gives every forbidden field of the change the given effect instead, and recomputes the effect of the change.
-func (c *Change) allowAs(effect Effect) {
+// AllowAs gives every forbidden field of the change the given effect instead, and recomputes the effect of the change.
+func (c *Change) AllowAs(effect Effect) {
 	for i, f := range c.Fields {
 		if f.Effect == Forbid {
 			c.Fields[i].Effect = effect
 			c.Fields[i].Reason = condition.Condition{}
 		}
 	}
-	c.recomputeEffect()
+	c.RecomputeEffect()
 }
 
 // A FieldChange is a field that differs, with its actual and desired values formatted for display.
@@ -134,8 +175,8 @@ type FieldChange struct {
 	Reason condition.Condition `json:"-"`
 }
 
-// forbid marks the field change as refused for the given reason.
-func (f *FieldChange) forbid(reason condition.Condition) {
+// Refuse marks the field change as refused for the given reason.
+func (f *FieldChange) Refuse(reason condition.Condition) {
 	f.Effect = Forbid
 	f.Reason = reason
 }
@@ -158,4 +199,9 @@ func (f FieldChange) intValues() (want, have int, ok bool) {
 		return 0, 0, false
 	}
 	return want, have, true
+}
+
+// DropField removes the field with this path. It leaves the effect as it is.
+func (c *Change) DropField(path string) {
+	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
 }

@@ -1,9 +1,9 @@
-// Package diff computes the changes that turn a cluster's actual AWS resources into the desired ones, and the effect of each
-// change.
+// Package diff compares a cluster's desired AWS resources with the actual ones, and defines the [Plan] that lists the differences.
 //
-// Start with [Policy.Between], which returns a [Plan]. Each resource kind has a file with a table that says which [Effect] a
-// difference in each field has; subnet.go and volume.go are good examples. Throughout the package, "want" is the desired state
-// and "have" is the actual state.
+// Start with plan.go and change.go for the types, and with [Input.CompareResource] for the comparison. Each resource kind has a table
+// that says which [Effect] a difference in each field has. kinds.go lists the tables, which are in files named after the AWS service,
+// such as vpc.go. The other files mostly answer questions about a finished plan, such as its risk.
 //
-// All functions are pure: they use no context, clock or client.
+// Package diff/planner builds whole plans, with the help of diff/nodes, diff/membership and diff/prune. In all of them, "want" is the
+// desired state and "have" is the actual state, and all functions are pure: they use no context, clock or client.
 package diff

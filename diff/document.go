@@ -1,13 +1,22 @@
 package diff
 
 import (
+	"cmp"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/internal/yamldoc"
 )
+
+// changedSuffix is appended to a new value that would otherwise look like the old one.
+const changedSuffix = ", changed"
 
 // documentChanges compares two versions of a YAML file, and returns one change for each setting that differs. If the files
 // cannot be parsed or differ only in formatting, it returns a single "content" change, because instances compare the files byte
@@ -18,8 +27,8 @@ func documentChanges(file, want, have string) []FieldChange {
 	}
 
 	differ := documentDiff{file: file}
-	wantDocument, wantOK := readDocument(want)
-	haveDocument, haveOK := readDocument(have)
+	wantDocument, wantOK := yamldoc.Parse(want)
+	haveDocument, haveOK := yamldoc.Parse(have)
 	if wantOK && haveOK {
 		differ.isSecret = isSecretObject(wantDocument) || isSecretObject(haveDocument)
 		differ.diffValues(nil, wantDocument, haveDocument)
@@ -37,7 +46,9 @@ func documentChanges(file, want, have string) []FieldChange {
 	return differ.changes
 }
 
-func isSecretObject(document any) bool { return strings.HasPrefix(itemName(document), "Secret ") }
+func isSecretObject(document any) bool {
+	return strings.HasPrefix(yamldoc.ItemName(document), "Secret ")
+}
 
 // isGenerationOrHash reports whether a setting is a generation counter or a hash, which only changes because other settings did.
 func isGenerationOrHash(c FieldChange) bool {
@@ -57,22 +68,20 @@ type documentDiff struct {
 
 // diffValues recursively compares the values at keyPath, and records a change for each leaf that differs.
 func (d *documentDiff) diffValues(keyPath []string, want, have any) {
-	wantChildren, wantHasChildren := namedChildren(want)
-	haveChildren, haveHasChildren := namedChildren(have)
+	wantChildren, wantHasChildren := yamldoc.NamedChildren(want)
+	haveChildren, haveHasChildren := yamldoc.NamedChildren(have)
 	if !wantHasChildren || !haveHasChildren {
-		if !equalAsText(want, have) {
+		if !yamldoc.EqualAsText(want, have) {
 			d.addChange(keyPath, want, have)
 		}
 		return
 	}
 
-	for _, key := range unionKeys(wantChildren, haveChildren) {
+	for _, key := range lists.UnionKeys(wantChildren, haveChildren) {
 		childPath := append(slices.Clone(keyPath), key)
 		d.diffValues(childPath, wantChildren[key], haveChildren[key])
 	}
 }
-
-func equalAsText(want, have any) bool { return fmt.Sprint(want) == fmt.Sprint(have) }
 
 // addChange records that the setting at keyPath differs, with both values formatted for display. Duplicates are dropped.
 func (d *documentDiff) addChange(keyPath []string, want, have any) {
@@ -82,13 +91,13 @@ func (d *documentDiff) addChange(keyPath []string, want, have any) {
 
 	displayPath := keyPath
 	if d.isSecret {
-		// This path matches secretPattern, so formatSetting hides every value.
+		// Every value at this path is hidden.
 		displayPath = []string{"Secret"}
 	}
 	change := FieldChange{
 		Setting: strings.Join(keyPath, "."),
-		Have:    formatSetting(displayPath, have),
-		Want:    formatSetting(displayPath, want),
+		Have:    redact.Summary(displayPath, have),
+		Want:    redact.Summary(displayPath, want),
 		Effect:  InPlace,
 	}
 	change.Topic, change.Path = labelSetting(d.file, change.Setting)
@@ -120,16 +129,10 @@ func withoutCommonArgs(want, have any) (onlyWant, onlyHave any) {
 	}
 
 	// A secret is recognized by its flag, which both lists may have in common.
-	if secretPattern.MatchString(fmt.Sprint(wantItems, haveItems)) {
+	if redact.MentionsSecret(fmt.Sprint(wantItems, haveItems)) {
 		return want, have
 	}
-	return subtractItems(wantItems, haveItems), subtractItems(haveItems, wantItems)
-}
-
-func subtractItems(items, others []any) []any {
-	return slices.DeleteFunc(slices.Clone(items), func(item any) bool {
-		return slices.ContainsFunc(others, func(other any) bool { return equalAsText(item, other) })
-	})
+	return yamldoc.Subtract(wantItems, haveItems), yamldoc.Subtract(haveItems, wantItems)
 }
 
 // bootChanges returns a summary of the differences in the files that a group's instances boot from, or one placeholder change if
@@ -158,4 +161,149 @@ func fileChanges(want, have []topology.BootFile) []FieldChange {
 		all = append(all, documentChanges(file.Path, file.Content, have[i].Content)...)
 	}
 	return all
+}
+
+// imageDigestPattern matches the digest of a container image.
+var imageDigestPattern = regexp.MustCompile(`@sha256:[0-9a-f]{64}`)
+
+// withoutImageDigests removes the image digests from both values, unless nothing else in them differs.
+func withoutImageDigests(change FieldChange) FieldChange {
+	have := imageDigestPattern.ReplaceAllString(change.Have, "")
+	want := imageDigestPattern.ReplaceAllString(change.Want, "")
+	if have != want {
+		change.Have = have
+		change.Want = want
+	}
+	return change
+}
+
+// withImageTagLabel rewrites a change to a new tag of the same container image, so that it shows the component and the two
+// versions instead of the full image names. Other image changes are left alone.
+func withImageTagLabel(file string, change FieldChange) FieldChange {
+	repository, from, _ := strings.Cut(path.Base(change.Have), ":")
+	wantRepository, to, tagged := strings.Cut(path.Base(change.Want), ":")
+	if !tagged || repository != wantRepository || from == to {
+		return change
+	}
+
+	topic, component := fileTopic(file)
+	if component != repository {
+		component += " " + repository
+	}
+	change.Topic = cmp.Or(topic, repository)
+	change.Path = printable.Line(topic + " " + component)
+	change.Have = strings.TrimPrefix(from, "v")
+	change.Want = strings.TrimPrefix(to, "v")
+	return change
+}
+
+const kubernetesTopic = "Kubernetes"
+
+// A settingLabel is the name by which users know the settings below a path, in the files that kops writes.
+type settingLabel struct {
+	path string
+	name string
+}
+
+// settingLabels are in the order in which changes are listed.
+var settingLabels = []settingLabel{
+	{"KubernetesVersion", kubernetesTopic},
+	{"spec.kubernetesVersion", kubernetesTopic},
+	{"KubeletConfig", "kubelet"},
+	{"spec.kubelet", "kubelet"},
+	{"APIServerConfig.KubeAPIServer", "API server"},
+	{"spec.kubeAPIServer", "API server"},
+	{"ControlPlaneConfig.KubeControllerManager", "controller manager"},
+	{"spec.kubeControllerManager", "controller manager"},
+	{"ControlPlaneConfig.KubeScheduler", "scheduler"},
+	{"spec.kubeScheduler", "scheduler"},
+	{"KubeProxy", "kube-proxy"},
+	{"spec.kubeProxy", "kube-proxy"},
+	{"containerdConfig.version", "containerd"},
+	{"containerdConfig", "containerd"},
+	{"spec.containerd.version", "containerd"},
+	{"spec.containerd", "containerd"},
+	{"spec.etcdClusters", "etcd"},
+	{"spec.addons", "addon"},
+	{"memberCount", "etcd members"},
+	{"etcdVersion", "etcd"},
+}
+
+// labelSetting returns the component that a setting configures, and the label under which the setting is displayed.
+func labelSetting(file, setting string) (topic, label string) {
+	for _, known := range settingLabels {
+		if setting == known.path {
+			return known.name, known.name
+		}
+		if rest, below := strings.CutPrefix(setting, known.path+"."); below {
+			return known.name, known.name + " " + rest
+		}
+	}
+
+	topic, component := fileTopic(file)
+	return topic, cmp.Or(printable.Line(topic+" "+component+" "+setting), "content")
+}
+
+// fileTopic derives from the path of a state store file what it configures, such as ("addon", "coredns") or ("etcd", "main").
+// Both results are empty for other files.
+func fileTopic(file string) (topic, component string) {
+	folder, name := path.Split(file)
+	switch {
+	case file == "kops-version.txt":
+		return "kops", ""
+	case strings.HasPrefix(file, "addons/") && folder != "addons/":
+		addon, _, _ := strings.Cut(path.Base(folder), ".addons.k8s.io")
+		return "addon", addon
+	case folder == "manifests/etcd/":
+		etcd, _, _ := strings.Cut(name, "-")
+		return "etcd", etcd
+	}
+	return "", ""
+}
+
+// maxListedChanges is how many differences are listed for a file, or for all files that a group's instances boot from. The rest
+// are only counted.
+const maxListedChanges = 6
+
+// derivedSettingPattern matches the settings that change as a consequence of others. They are only listed if nothing else is.
+var derivedSettingPattern = regexp.MustCompile(`^(Assets\b|spec\.addons\..*\.manifestHash$|channelsManifest$)`)
+
+// summarizeChanges returns the most important changes, up to maxListedChanges, followed by a count of the rest. It leaves out
+// derived settings and values that merely repeat the new Kubernetes version, unless nothing else would remain.
+func summarizeChanges(changes []FieldChange) []FieldChange {
+	var version FieldChange
+	if i := slices.IndexFunc(changes, func(f FieldChange) bool { return f.Topic == kubernetesTopic }); i >= 0 {
+		version = changes[i]
+	}
+	repeatsVersion := func(f FieldChange) bool {
+		if version.Have == "" || f.Topic == kubernetesTopic {
+			return false
+		}
+		return strings.ReplaceAll(f.Have, version.Have, version.Want) == f.Want
+	}
+
+	listed := slices.DeleteFunc(slices.Clone(changes), func(f FieldChange) bool {
+		return f.Effect == InPlace && (derivedSettingPattern.MatchString(f.Setting) || repeatsVersion(f))
+	})
+	if len(listed) == 0 {
+		listed = slices.Clone(changes)
+	}
+
+	slices.SortStableFunc(listed, func(a, b FieldChange) int { return displayRank(a) - displayRank(b) })
+	if more := len(listed) - maxListedChanges; more > 0 {
+		listed = append(listed[:maxListedChanges], FieldChange{Path: printable.AndMore(more), Effect: InPlace})
+	}
+	return listed
+}
+
+// displayRank orders changes for display: forbidden ones first, then by their position in settingLabels, then all others.
+func displayRank(f FieldChange) int {
+	if f.Effect == Forbid {
+		return -1
+	}
+	at := slices.IndexFunc(settingLabels, func(label settingLabel) bool { return f.Topic == label.name })
+	if at < 0 {
+		return len(settingLabels)
+	}
+	return at
 }

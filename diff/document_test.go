@@ -1,4 +1,4 @@
-package diff
+package diff_test
 
 import (
 	"strings"
@@ -6,11 +6,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/difftest"
 )
 
 // formatFields returns the field changes as a plan shows them, one per line.
-func formatFields(changes []FieldChange) string {
+func formatFields(changes []diff.FieldChange) string {
 	var lines []string
 	for _, f := range changes {
 		lines = append(lines, strings.TrimSuffix(f.Path+": "+f.Have+" → "+f.Want, ":  → "))
@@ -56,7 +59,7 @@ func TestFileChangesAreSummarized(t *testing.T) {
 			"ca: (not shown) → (not shown), changed\nspec.additionalUserData.x.content: (not shown) → (not shown), changed\nspec.args: (not shown) → (not shown), changed\nspec.env.API_TOKEN.value: (not shown) → (not shown), changed\nspec.password: (not shown) → (not shown), changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if d := cmp.Diff(c.summary, formatFields(summarizeChanges(documentChanges(c.file, c.want, c.have)))); d != "" {
+			if d := cmp.Diff(c.summary, formatFields(diff.SummarizeChanges(diff.DocumentChanges(c.file, c.want, c.have)))); d != "" {
 				t.Errorf("(-want +got):\n%s", d)
 			}
 		})
@@ -65,8 +68,8 @@ func TestFileChangesAreSummarized(t *testing.T) {
 
 // controlPlaneBootingFrom returns a launch template and a control-plane group whose instances boot from the given nodeup config.
 func controlPlaneBootingFrom(configHash, config string) (topology.LaunchTemplate, topology.AutoScalingGroup) {
-	lt := with(template("t3.medium"), func(t *topology.LaunchTemplate) { t.UserData = "NodeupConfigHash: " + configHash })
-	g := group(topology.ControlPlane, lt)
+	lt := difftest.With(difftest.Template("t3.medium"), func(t *topology.LaunchTemplate) { t.UserData = "NodeupConfigHash: " + configHash })
+	g := difftest.Group(topology.ControlPlane, lt)
 	g.BootFiles = []topology.BootFile{{Path: "igconfig/control-plane/a/nodeupconfig.yaml", Content: config}}
 	g.KubernetesVersion = topology.BootVersion(g.BootFiles)
 	return lt, g
@@ -75,8 +78,8 @@ func controlPlaneBootingFrom(configHash, config string) (topology.LaunchTemplate
 func TestKubernetesUpgradeIsDescribedAndRollsGroup(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", "1.35.5"))
-	plan := Policy{}.Between(newTopology(t, newLT, newG), newTopology(t, lt, g), nil)
-	if len(plan.Changes) != 2 || plan.Changes[1].Effect != Roll {
+	plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, newLT, newG), difftest.NewTopology(t, lt, g), nil)
+	if len(plan.Changes) != 2 || plan.Changes[1].Effect != diff.Roll {
 		t.Fatalf("changes = %+v, want a template change and a roll", plan.Changes)
 	}
 	if f := plan.Changes[0].Fields[0]; f.Have != "Kubernetes 1.34.8" || f.Want != "Kubernetes 1.35.5" {
@@ -89,11 +92,11 @@ func TestKubernetesUpgradeIsDescribedAndRollsGroup(t *testing.T) {
 
 func TestEditedBootFileIsRestoredInPlace(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("same", nodeupConfig)
-	edited := with(g, func(g *topology.AutoScalingGroup) {
+	edited := difftest.With(g, func(g *topology.AutoScalingGroup) {
 		g.BootFiles = []topology.BootFile{{Path: g.BootFiles[0].Path, Content: nodeupConfig + "x: 1\n"}}
 	})
-	plan := Policy{}.Between(newTopology(t, lt, g), newTopology(t, lt, edited), nil)
-	if len(plan.Changes) != 1 || plan.Changes[0].Effect != InPlace {
+	plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, lt, g), difftest.NewTopology(t, lt, edited), nil)
+	if len(plan.Changes) != 1 || plan.Changes[0].Effect != diff.InPlace {
 		t.Errorf("changes = %+v, want one in-place change", plan.Changes)
 	}
 }
@@ -102,14 +105,14 @@ func TestControlPlaneBootFilesCannotSkipMinorVersion(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	for version, refused := range map[string]bool{"1.35.5": false, "1.36.0": true, "1.33.9": true} {
 		newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", version))
-		if plan := (Policy{}).Between(newTopology(t, newLT, newG), newTopology(t, lt, g), nil); len(plan.Forbidden()) > 0 != refused {
+		if plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, newLT, newG), difftest.NewTopology(t, lt, g), nil); len(plan.Forbidden()) > 0 != refused {
 			t.Errorf("from 1.34.8 to %s: forbidden changes = %+v, want only a skipped minor version or a downgrade forbidden", version, plan.Forbidden())
 		}
 	}
 	// The boot files may be at the intermediate version while an instance still runs the one before it.
 	newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", "1.35.5"))
 	instance := topology.Instance{ID: "i-1", Group: g.Ref(), Template: "older", State: "running", KubernetesVersion: "v1.33.1"}
-	if plan := (Policy{}).Between(newTopology(t, newLT, newG), newTopology(t, lt, g), []topology.Instance{instance}); len(plan.Forbidden()) != 1 {
+	if plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, newLT, newG), difftest.NewTopology(t, lt, g), []topology.Instance{instance}); len(plan.Forbidden()) != 1 {
 		t.Errorf("changes = %+v, want the roll of an instance two minor versions behind to be forbidden", plan.Changes)
 	}
 }
@@ -117,12 +120,12 @@ func TestControlPlaneBootFilesCannotSkipMinorVersion(t *testing.T) {
 func TestPendingValuesAreShownAsNotKnownYet(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	file := topology.StoreFile{Path: "config", Content: "a: 1", Ownership: topology.Owned}
-	pendingTemplate := with(lt, func(t *topology.LaunchTemplate) {
+	pendingTemplate := difftest.With(lt, func(t *topology.LaunchTemplate) {
 		t.UserData, t.UserDataPending = "", "the load balancer has no address"
 	})
-	pendingFile := with(file, func(f *topology.StoreFile) { f.Content, f.Pending = "", "keys are not made" })
-	pendingGroup := with(g, func(g *topology.AutoScalingGroup) { g.BootFiles, g.BootFilesPending = nil, "keys are not made" })
-	plan := Policy{}.Between(newTopology(t, pendingTemplate, pendingFile, pendingGroup), newTopology(t, lt, file, g), nil)
+	pendingFile := difftest.With(file, func(f *topology.StoreFile) { f.Content, f.Pending = "", "keys are not made" })
+	pendingGroup := difftest.With(g, func(g *topology.AutoScalingGroup) { g.BootFiles, g.BootFilesPending = nil, "keys are not made" })
+	plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, pendingTemplate, pendingFile, pendingGroup), difftest.NewTopology(t, lt, file, g), nil)
 	for _, c := range plan.Changes {
 		if !strings.Contains(formatFields(c.Fields), "not known yet: ") {
 			t.Errorf("the fields of %s are %s, want them to say \"not known yet\"", c.Ref, formatFields(c.Fields))
@@ -137,10 +140,10 @@ func TestReducingEtcdMemberCountIsForbidden(t *testing.T) {
 	spec := func(members string) topology.StoreFile {
 		return topology.StoreFile{Path: "backups/etcd/main/control/etcd-cluster-spec", Content: `{"memberCount": ` + members + `}`, Ownership: topology.Owned}
 	}
-	if plan := (Policy{}).Between(newTopology(t, spec("3")), newTopology(t, spec("5")), nil); len(plan.Forbidden()) != 1 {
+	if plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, spec("3")), difftest.NewTopology(t, spec("5")), nil); len(plan.Forbidden()) != 1 {
 		t.Errorf("changes = %+v, want 5 to 3 members to be forbidden", plan.Changes)
 	}
-	if plan := (Policy{}).Between(newTopology(t, spec("5")), newTopology(t, spec("3")), nil); len(plan.Forbidden()) != 0 {
+	if plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, spec("5")), difftest.NewTopology(t, spec("3")), nil); len(plan.Forbidden()) != 0 {
 		t.Errorf("changes = %+v, want 3 to 5 members to be allowed", plan.Changes)
 	}
 }
@@ -203,25 +206,25 @@ func TestImmutableClusterSettingsAreForbidden(t *testing.T) {
 		"an etcd cluster comes":              {"  kubeAPIServer", "  - name: cilium\n    etcdMembers: [{name: a}]\n  kubeAPIServer", "an etcd cluster cannot be added to a running cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := Policy{}.Between(newTopology(t, file(strings.Replace(clusterSpec, c.old, c.new, 1))), newTopology(t, file(clusterSpec)), nil)
+			plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, file(strings.Replace(clusterSpec, c.old, c.new, 1))), difftest.NewTopology(t, file(clusterSpec)), nil)
 			if len(plan.Changes) != 1 {
 				t.Fatalf("changes = %+v, want one", plan.Changes)
 			}
 			change := plan.Changes[0]
-			if refused := change.Effect == Forbid; refused != (c.refused != "") || !strings.Contains(change.Reason.String(), c.refused) {
+			if refused := change.Effect == diff.Forbid; refused != (c.refused != "") || !strings.Contains(change.Reason.String(), c.refused) {
 				t.Errorf("unexpected effect %s with reason: %s", change.Effect, change.Reason)
 			}
 		})
 	}
 	eni := file(strings.Replace(clusterSpec, "ipam: kubernetes", "ipam: eni", 1))
-	if plan := (Policy{ConfirmNetwork: func(_, _ string) (string, bool) { return "", true }}).Between(newTopology(t, eni), newTopology(t, file(clusterSpec)), nil); len(plan.Forbidden()) > 0 {
+	if plan := planner.Between(diff.Policy{ConfirmNetwork: func(_, _ string) (string, bool) { return "", true }}, difftest.NewTopology(t, eni), difftest.NewTopology(t, file(clusterSpec)), nil); len(plan.Forbidden()) > 0 {
 		t.Errorf("forbidden changes = %+v, want none after the user has confirmed", plan.Forbidden())
 	}
 }
 
 func TestDisablingKarpenterNotesItsRemainingInstances(t *testing.T) {
 	spec := func(karpenter string) topology.Topology {
-		all, err := topology.New(topology.StoreFile{Path: clusterFile, Content: "spec:\n" + karpenter + "  kubernetesVersion: 1.35.5\n", Ownership: topology.Owned})
+		all, err := topology.New(topology.StoreFile{Path: diff.CompletedSpecRef.Name, Content: "spec:\n" + karpenter + "  kubernetesVersion: 1.35.5\n", Ownership: topology.Owned})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -239,7 +242,7 @@ func TestDisablingKarpenterNotesItsRemainingInstances(t *testing.T) {
 		"it stays on":           {strings.Replace(on, "500m", "1", 1), on, running, 0},
 		"kops never managed it": {"  channel: stable\n", "", running, 0},
 	} {
-		if notes := (Policy{}).Between(spec(c.want), spec(c.have), c.instances).Notes; len(notes) != c.notes {
+		if notes := planner.Between(diff.Policy{}, spec(c.want), spec(c.have), c.instances).Notes; len(notes) != c.notes {
 			t.Errorf("%s: notes = %v, want one only if Karpenter is disabled while it has instances", name, notes)
 		}
 	}
@@ -247,10 +250,10 @@ func TestDisablingKarpenterNotesItsRemainingInstances(t *testing.T) {
 
 func TestWhiteSpaceInTheClusterSpecOfEtcdIsNoChange(t *testing.T) {
 	const file, byKops = "backups/etcd/main/control/etcd-cluster-spec", "{\n  \"memberCount\": 3,\n  \"etcdVersion\": \"3.6.5\"\n}"
-	if changes := documentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.6.5"}`); len(changes) > 0 {
+	if changes := diff.DocumentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.6.5"}`); len(changes) > 0 {
 		t.Errorf("changes = %v, want none for a file that etcd-manager only reformatted", changes)
 	}
-	if changes := documentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.5.31"}`); len(changes) != 1 {
+	if changes := diff.DocumentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.5.31"}`); len(changes) != 1 {
 		t.Errorf("got %v; want a change of the version", changes)
 	}
 }

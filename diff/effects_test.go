@@ -1,4 +1,4 @@
-package diff
+package diff_test
 
 import (
 	"flag"
@@ -12,7 +12,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/difftest"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -29,7 +32,7 @@ type decision struct {
 // kindRules.
 func allDecisions() []decision {
 	var all []decision
-	for _, r := range everyStruct {
+	for _, r := range difftest.EveryStruct {
 		kind := reflect.TypeOf(r)
 		for i := range kind.NumField() {
 			if reason := exemptionReason(kind.Name(), kind.Field(i).Name); reason != "" {
@@ -38,8 +41,8 @@ func allDecisions() []decision {
 			}
 			all = append(all, fieldDecisions(r, i)...)
 		}
-		unwanted := decision{r.Ref().Kind, "", "removed from the manifests", Delete.String(), ""}
-		if keep := kindRules[r.Ref().Kind].keepReason; keep != "" {
+		unwanted := decision{r.Ref().Kind, "", "removed from the manifests", diff.Delete.String(), ""}
+		if keep, _ := diff.KeepReasonOf(r.Ref().Kind); keep != "" {
 			unwanted.effect, unwanted.reason = "kept", keep
 		}
 		all = append(all, unwanted)
@@ -93,8 +96,8 @@ func withFieldFilled(r topology.Resource, i, n int) topology.Resource {
 }
 
 func effectAndReason(want, have topology.Resource) (effect, reason string) {
-	c := Change{Ref: want.Ref(), Fields: kindRules[want.Ref().Kind].compare(want, have)}
-	c.updateEffect()
+	c := diff.Change{Ref: want.Ref(), Fields: diff.Compare(want, have)}
+	c.UpdateEffect()
 	return c.Effect.String(), c.Reason.String()
 }
 
@@ -106,22 +109,22 @@ func specialDecisions() []decision {
 		all = append(all, decision{want.Ref().Kind, field, change, effect, reason})
 	}
 	controlPlane := topology.AutoScalingGroup{Role: topology.ControlPlane, Zones: []string{"a"}, Subnets: []topology.Ref{topology.Given("subnet-1")}}
-	add("subnets", "control-plane group, same zone", with(controlPlane, func(g *topology.AutoScalingGroup) { g.Subnets = nil }), controlPlane)
+	add("subnets", "control-plane group, same zone", difftest.With(controlPlane, func(g *topology.AutoScalingGroup) { g.Subnets = nil }), controlPlane)
 	add("subnets", "control-plane group, different zone",
-		with(controlPlane, func(g *topology.AutoScalingGroup) { g.Zones, g.Subnets = []string{"b"}, nil }), controlPlane)
+		difftest.With(controlPlane, func(g *topology.AutoScalingGroup) { g.Zones, g.Subnets = []string{"b"}, nil }), controlPlane)
 	key := topology.Volume{KMSKey: "arn:aws:kms:us-east-1:123456789012:key/k"}
-	add("kmsKey", "same key, by ID instead of ARN", with(key, func(v *topology.Volume) { v.KMSKey = "k" }), key)
+	add("kmsKey", "same key, by ID instead of ARN", difftest.With(key, func(v *topology.Volume) { v.KMSKey = "k" }), key)
 	workers := topology.AutoScalingGroup{Name: "nodes", Max: 2, Tags: topology.Tags{"people": "theirs"}}
 	addFromPlan := func(field, change string, want topology.AutoScalingGroup, instances ...topology.Instance) {
-		c := Change{Effect: None}
-		if plan := (Policy{}).Between(topologyWithOnly(want), topologyWithOnly(workers), instances); !plan.Empty() {
+		c := diff.Change{Effect: diff.None}
+		if plan := planner.Between(diff.Policy{}, topologyWithOnly(want), topologyWithOnly(workers), instances); !plan.Empty() {
 			c = plan.Changes[0]
 		}
 		all = append(all, decision{topology.KindAutoScalingGroup, field, change, c.Effect.String(), c.Reason.String()})
 	}
-	addFromPlan("tags", "tag added outside Quorate", with(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
+	addFromPlan("tags", "tag added outside Quorate", difftest.With(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
 	one := topology.Instance{ID: "i-1", Group: workers.Ref(), State: "running", Lifecycle: "InService"}
-	addFromPlan("max", "below the number of running instances", with(workers, func(g *topology.AutoScalingGroup) { g.Max = 1 }), one, with(one, func(m *topology.Instance) { m.ID = "i-2" }))
+	addFromPlan("max", "below the number of running instances", difftest.With(workers, func(g *topology.AutoScalingGroup) { g.Max = 1 }), one, difftest.With(one, func(m *topology.Instance) { m.ID = "i-2" }))
 	return all
 }
 
@@ -248,7 +251,7 @@ func TestChangeEffectsPageIsUpToDate(t *testing.T) {
 
 func TestEveryForbiddenChangeHasAReason(t *testing.T) {
 	for _, d := range allDecisions() {
-		if d.effect == Forbid.String() && d.reason == "" {
+		if d.effect == diff.Forbid.String() && d.reason == "" {
 			t.Errorf("%s %s (%s) is forbidden without a reason that tells the user what to do instead", d.kind, d.field, d.change)
 		}
 	}
@@ -256,7 +259,7 @@ func TestEveryForbiddenChangeHasAReason(t *testing.T) {
 
 func TestEveryKindIsInTheTableOfEffects(t *testing.T) {
 	var kinds []topology.Kind
-	for _, r := range everyStruct {
+	for _, r := range difftest.EveryStruct {
 		kinds = append(kinds, r.Ref().Kind)
 	}
 	slices.Sort(kinds)

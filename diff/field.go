@@ -6,11 +6,14 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
+	"sync"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -90,7 +93,7 @@ func missingTags(want, have topology.Resource) []FieldChange {
 func exactTags(want, have topology.Resource) []FieldChange {
 	wantTags := topology.TagsOf(want)
 	haveTags := topology.TagsOf(have)
-	return tagChanges(unionKeys(wantTags, haveTags), wantTags, haveTags)
+	return tagChanges(lists.UnionKeys(wantTags, haveTags), wantTags, haveTags)
 }
 
 // tagChanges compares the tags with the given keys.
@@ -130,9 +133,84 @@ func formatValue(v any) string {
 // forbidRemovals returns a classifier for a list to which items can be added in place, but from which none can be removed.
 func forbidRemovals[T comparable](reason condition.Condition) changeClassifier[[]T] {
 	return func(want, have []T) (Effect, condition.Condition) {
-		if removed := subtract(have, want); len(removed) > 0 {
+		if removed := lists.Subtract(have, want); len(removed) > 0 {
 			return Forbid, reason
 		}
 		return InPlace, condition.Condition{}
 	}
+}
+
+// A fieldKey identifies a field by the type of its resource and its JSON name.
+type fieldKey struct {
+	resource reflect.Type
+	name     string
+}
+
+// fieldIndexes caches the struct field index for each fieldKey. Without it, parsing struct tags took a third of a comparison's
+// time.
+var fieldIndexes sync.Map
+
+// findField returns the index of the struct field that a path such as "max" or "tags[Name]" begins with, or -1.
+func findField(r topology.Resource, path string) int {
+	name, _, _ := strings.Cut(path, "[")
+	key := fieldKey{resource: reflect.TypeOf(r), name: name}
+	if index, found := fieldIndexes.Load(key); found {
+		return index.(int)
+	}
+
+	for field := range key.resource.Fields() {
+		if jsonNameOf(field) == name {
+			fieldIndexes.Store(key, field.Index[0])
+			return field.Index[0]
+		}
+	}
+	return -1
+}
+
+// fieldValue returns the value of the field with the given JSON name. It panics if there is no such field.
+func fieldValue(r topology.Resource, name string) any {
+	index := findField(r, name)
+	if index < 0 {
+		panic(fmt.Sprintf("%T has no field %s", r, name))
+	}
+	return reflect.ValueOf(r).Field(index).Interface()
+}
+
+// rewriteFields copies a resource, calls edit with the JSON name and the settable value of each field, and returns the copy.
+func rewriteFields(r topology.Resource, edit func(name string, field reflect.Value)) topology.Resource {
+	copied := settableCopy(r)
+	for field, value := range copied.Fields() {
+		if name := jsonNameOf(field); name != "" && name != "-" {
+			edit(name, value)
+		}
+	}
+	return copied.Interface().(topology.Resource)
+}
+
+// CopyFields returns a copy of to in which the fields that are selected by their JSON name have the values of from, or zero values
+// if from is nil.
+func CopyFields(to, from topology.Resource, isSelected func(name string) bool) topology.Resource {
+	return rewriteFields(to, func(name string, field reflect.Value) {
+		if !isSelected(name) {
+			return
+		}
+
+		if from == nil {
+			field.SetZero()
+		} else {
+			field.Set(reflect.ValueOf(fieldValue(from, name)))
+		}
+	})
+}
+
+// settableCopy returns a shallow copy of a resource whose fields can be set.
+func settableCopy(r topology.Resource) reflect.Value {
+	copied := reflect.New(reflect.TypeOf(r)).Elem()
+	copied.Set(reflect.ValueOf(r))
+	return copied
+}
+
+func jsonNameOf(field reflect.StructField) string {
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return name
 }

@@ -45,10 +45,10 @@ type kindRule struct {
 	keepReason string
 }
 
-// compare returns the differences between two states of a resource, in the order of the kind's table.
-func (r kindRule) compare(want, have topology.Resource) []FieldChange {
+// Compare returns the fields that differ between two states of a resource, in the order of its kind's table.
+func Compare(want, have topology.Resource) []FieldChange {
 	var changes []FieldChange
-	for _, compareField := range r.fields {
+	for _, compareField := range kindRules[want.Ref().Kind].fields {
 		changes = append(changes, compareField(want, have)...)
 	}
 	return changes

@@ -1,6 +1,8 @@
 package diff
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -30,7 +32,7 @@ func (c Change) PartOf(f FieldChange) string {
 
 	suspendsForScaleDown := f.Path == "suspendedProcesses" && c.Has(SurplusField)
 	switch {
-	case f.Path == SurplusField, f.Path == stopField, suspendsForScaleDown:
+	case f.Path == SurplusField, f.Path == StopField, suspendsForScaleDown:
 		return "max" // these changes result from a lower maximum size
 	case f.Path == "launchTemplate", f.Path == "bootFiles":
 		return TemplatePart
@@ -48,7 +50,7 @@ func DifferingParts(want, have topology.Resource) []string {
 
 	c := Change{Ref: want.Ref()}
 	parts := map[string]bool{}
-	for _, f := range kindRules[c.Ref.Kind].compare(want, have) {
+	for _, f := range Compare(want, have) {
 		parts[c.PartOf(f)] = true
 	}
 	return slices.Sorted(maps.Keys(parts))
@@ -88,14 +90,13 @@ func (c Change) WithOnlyParts(parts []string) Change {
 		only.ReplacedByAWS = c.ReplacedByAWS
 	}
 
-	only.updateEffect()
+	only.UpdateEffect()
 	return only
 }
 
-// keepAsFound returns a copy of want that has the values of have in the parts that were changed outside Git and must not be
-// corrected, which p.KeptDrift lists. A part that names one entry of a list keeps the whole list. Tags are kept individually.
-func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
-	parts := p.KeptDrift[want.Ref()]
+// KeepParts returns a copy of want that has the values of have in the given parts, such as those of [Policy.KeptDrift]. A part that
+// names one entry of a list keeps the whole list. Tags are kept individually.
+func KeepParts(want, have topology.Resource, parts []string) topology.Resource {
 	if have == nil || len(parts) == 0 {
 		return want
 	}
@@ -107,7 +108,7 @@ func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 	merged := settableCopy(want)
 	for _, part := range parts {
 		index := findField(want, part)
-		if index < 0 || part == TemplatePart { // keepCurrentTemplate handles TemplatePart
+		if index < 0 || part == TemplatePart { // the group is frozen instead; see Policy.IsFrozen
 			continue
 		}
 
@@ -136,10 +137,9 @@ func copyTag(to, from topology.Tags, key string) topology.Tags {
 // [TemplatePart] is the exception.
 func (c Change) LimitedTo(parts []string) Change {
 	others := slices.DeleteFunc(DifferingParts(c.Want, c.Have), func(part string) bool { return slices.Contains(parts, part) })
-	policy := Policy{KeptDrift: map[topology.Ref][]string{c.Ref: others}}
 
 	limited := c.WithOnlyParts(parts)
-	limited.Want = policy.keepAsFound(c.Want, c.Have)
+	limited.Want = KeepParts(c.Want, c.Have, others)
 	return limited
 }
 
@@ -156,7 +156,72 @@ func (c Change) ReplacingOnly(isSelected func(OldInstance) bool) Change {
 	settings := slices.DeleteFunc(slices.Clone(c.Fields), func(f FieldChange) bool { return f.Path == InstancesField })
 
 	c.Old = kept
-	c.Fields = slices.Concat(settings, oldInstancesChange(group, replaced))
-	c.recomputeEffect()
+	c.Fields = slices.Concat(settings, DescribeOldInstances(group, replaced))
+	c.RecomputeEffect()
 	return c
+}
+
+// A Difference is the smallest piece of a change that can have a cause of its own: a field, a setting of a manifest, or the
+// creation or deletion of a resource. Want holds no secret, so it can be equal for two secrets.
+type Difference struct {
+	Ref  topology.Ref
+	Path string
+	Want string
+}
+
+// Differences lists the pieces of the change. It is empty for the zero Change.
+func (c Change) Differences() []Difference {
+	if c.Effect == None {
+		return nil
+	}
+	if isWholeResource := c.Want == nil || c.Have == nil || len(c.Fields) == 0; isWholeResource {
+		return []Difference{{Ref: c.Ref, Want: c.Effect.String()}}
+	}
+
+	var all []Difference
+	for _, f := range c.Fields {
+		all = append(all, Difference{Ref: c.Ref, Path: f.Path, Want: f.Want})
+	}
+	for _, s := range c.Settings() {
+		all = append(all, Difference{Ref: c.Ref, Path: "(setting) " + s.Path, Want: s.Want})
+	}
+
+	switch want := c.Want.(type) {
+	case topology.StoreFile: // its fields are abridged, so they may not show that two files differ
+		sum := sha256.Sum256([]byte(want.Content))
+		all = append(all, Difference{Ref: c.Ref, Path: "(content)", Want: fmt.Sprintf("%x", sum[:8])})
+	case topology.AutoScalingGroup:
+		all = append(all, c.nodeDifferences(want)...)
+	}
+	return all
+}
+
+// The paths of what a group's nodes still lack once its launch template is written. No field shows that.
+const (
+	nodeVersionPath = "(node version)"
+	nodeTypePath    = "(node type)"
+	nodeLabelPrefix = "(node label) "
+)
+
+// nodeDifferences returns the Kubernetes version, the instance type and the values of labels that some of the group's nodes lack.
+func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
+	var all []Difference
+
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	wanted := strings.TrimPrefix(want.KubernetesVersion, "v")
+	differs := func(version string) bool {
+		return version != "" && wanted != "" && strings.TrimPrefix(version, "v") != wanted
+	}
+	hasOldNode := slices.ContainsFunc(c.Old, func(old OldInstance) bool { return differs(old.KubernetesVersion) })
+	if differs(have.KubernetesVersion) || hasOldNode {
+		all = append(all, Difference{Ref: c.Ref, Path: nodeVersionPath, Want: wanted})
+	}
+
+	if i := slices.IndexFunc(c.Old, func(old OldInstance) bool { return old.NewType != "" }); i >= 0 {
+		all = append(all, Difference{Ref: c.Ref, Path: nodeTypePath, Want: c.Old[i].NewType})
+	}
+	for _, key := range c.OutdatedLabels {
+		all = append(all, Difference{Ref: c.Ref, Path: nodeLabelPrefix + key, Want: formatTag(want.Tags, key)})
+	}
+	return all
 }

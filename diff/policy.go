@@ -1,12 +1,23 @@
 package diff
 
 import (
-	"cmp"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
+
+// Input is all that a plan is computed from.
+type Input struct {
+	Policy
+	// Want has the desired resources, and Have the actual ones.
+	Want, Have topology.Topology
+	Instances  []topology.Instance
+	// MarkedByAddon maps instance IDs to the reason why an addon update will annotate their nodes with kops.k8s.io/needs-update. It
+	// is set only to predict [Plan.AddonRolls].
+	MarkedByAddon map[string]string
+}
 
 // Policy holds the settings and observations that affect a plan, other than the desired and the actual resources. The zero value
 // is the default.
@@ -87,52 +98,19 @@ type Policy struct {
 	ScheduledActions map[topology.Ref][]topology.ScheduledAction
 	// Stopped is set if the manifests scale the whole cluster to zero.
 	Stopped bool
-
-	want, have topology.Topology // the topologies being compared; set by Between
-	// markedByAddon maps instance IDs to the reason why an addon update will annotate their nodes with kops.k8s.io/needs-update.
-	markedByAddon map[string]string
-	// relabelable is the result of [Policy.findRelabelable] for the group that is being compared.
-	relabelable map[string]RelabeledInstance
-	// rebootLosses is the result of [Policy.findRebootLosses] for that group.
-	rebootLosses map[string]string
 }
 
-const pruneDisabledReason = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; " +
-	"delete it by hand, or remove the annotation"
-
-// keepReason returns the reason to keep a resource that is no longer desired, or "" if it can be deleted.
-func (p Policy) keepReason(want topology.Topology, have topology.Resource) string {
-	if reason := alwaysKeptReason(have); reason != "" {
-		return reason
+// IsFrozen reports whether a group keeps its current template and instances regardless of the manifests. That is the case if its
+// image is deregistered, if its template was changed outside Git and that drift is only reported, or if it is a bastion that
+// keeps running while the cluster is scaled to zero.
+func (p Policy) IsFrozen(group topology.AutoScalingGroup) bool {
+	if p.Blocked[group.Ref()].IsSet() || slices.Contains(p.KeptDrift[group.Ref()], TemplatePart) {
+		return true
 	}
-	if p.KeepUnwanted && !isSetting(want, have) {
-		return pruneDisabledReason
-	}
-	return ""
+	return p.Stopped && StaysUpWhenStopped(group)
 }
 
-// alwaysKeptReason returns the reason to keep a resource even if pruning is enabled, or "" if there is none.
-func alwaysKeptReason(have topology.Resource) string {
-	return cmp.Or(kindRules[have.Ref().Kind].keepReason, recordKeepReason(have))
-}
-
-// isSetting reports whether a resource is only a setting of a parent resource that stays, such as a rule of a security group.
-// Settings are deleted even if pruning is disabled, so that narrowing an access list always takes effect.
-func isSetting(want topology.Topology, have topology.Resource) bool {
-	var parent topology.Ref
-	switch have := have.(type) {
-	case topology.SecurityGroupRule:
-		parent = have.Group
-	case topology.Listener:
-		parent = have.LoadBalancer
-	case topology.LifecycleHook:
-		parent = have.Group
-	case topology.ScalingPolicy:
-		parent = have.Group
-	default:
-		return IsSSHKeyFile(have.Ref())
-	}
-
-	_, wanted := want.Get(parent)
-	return wanted || parent.Kind == topology.KindGiven
+// StaysUpWhenStopped reports whether the group is a bastion that keeps running while the cluster is stopped.
+func StaysUpWhenStopped(want topology.AutoScalingGroup) bool {
+	return want.Role == topology.Bastion && want.Max > 0
 }

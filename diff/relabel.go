@@ -4,9 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -44,10 +43,64 @@ func (c KeyChange) Apply(values map[string]string) map[string]string {
 	return changed
 }
 
+// CompareKeys returns the change that gives the tags in want to whatever has any mix of the earlier ones. It touches only the keys
+// in which those differ, so it removes only what a launch template has set.
+func CompareKeys(want topology.Tags, earlier []topology.Tags) KeyChange {
+	change := KeyChange{Set: map[string]string{}}
+	for _, tags := range earlier {
+		for _, key := range revision.ListChangedKeys(want, tags) {
+			value, isWanted := want[key]
+			switch {
+			case revision.IsReservedTag(key): // only an edited record can name a version that has another
+			case isWanted:
+				change.Set[key] = value
+			default:
+				change.Remove = append(change.Remove, key)
+			}
+		}
+	}
+
+	slices.Sort(change.Remove)
+	change.Remove = slices.Compact(change.Remove)
+	return change
+}
+
+// Labels returns the change to a node's labels that a change to its instance's tags stands for.
+func (c KeyChange) Labels() KeyChange {
+	labels := KeyChange{Set: map[string]string{}}
+	for key, value := range c.Set {
+		if label, isLabel := strings.CutPrefix(key, topology.TagLabelPrefix); isLabel {
+			labels.Set[label] = value
+		}
+	}
+	for _, key := range c.Remove {
+		if label, isLabel := strings.CutPrefix(key, topology.TagLabelPrefix); isLabel {
+			labels.Remove = append(labels.Remove, label)
+		}
+	}
+	return labels
+}
+
+// NodeLabelsOf returns the labels that a group gives its nodes.
+func NodeLabelsOf(group topology.AutoScalingGroup) map[string]string {
+	return KeyChange{Set: group.Tags}.Labels().Set
+}
+
+// SwitchTags returns the change to a group's own tags that goes with a switch from one launch template to another. The group passes
+// its tags on to each instance, where they take precedence over the template's, so they decide a new node's labels too.
+func SwitchTags(group topology.AutoScalingGroup, from, to topology.LaunchTemplate) Change {
+	have := group
+	have.Tags = CompareKeys(from.Tags, []topology.Tags{to.Tags}).Apply(group.Tags)
+
+	want := group
+	want.Tags = CompareKeys(to.Tags, []topology.Tags{from.Tags}).Apply(group.Tags)
+	return Change{Ref: group.Ref(), Effect: InPlace, Want: want, Have: have, Fields: exactTags(want, have)}
+}
+
 // Relabels reports whether the change brings a group and its instances to the desired template in place. The instances lack at most
 // its tags and labels.
 func (c Change) Relabels() bool {
-	template := c.field("template")
+	template := c.Field("template")
 	relabelsTemplate := template != nil && template.Effect == InPlace
 	return c.Effect == InPlace && (relabelsTemplate || c.Has(RelabelField))
 }
@@ -69,219 +122,6 @@ func (c Change) overwritesNodeLabels() bool {
 		return f.Have != "" && strings.HasPrefix(f.Path, "tags["+topology.TagLabelPrefix)
 	}
 	return len(c.OutdatedLabels) > 0 || slices.ContainsFunc(c.Fields, overwritesLabel)
-}
-
-// listOutdatedLabels returns [Change.OutdatedLabels].
-func (p Policy) listOutdatedLabels(group topology.AutoScalingGroup, instances []RelabeledInstance) []string {
-	want := p.desiredTemplate(group)
-
-	outdated := map[string]bool{}
-	for _, instance := range instances {
-		for _, tags := range listEarlierTags(instance.Instance, p.TemplateVersions[group.LaunchTemplate]) {
-			for _, key := range listChangedKeys(want.Tags, tags) {
-				if _, had := tags[key]; had && isLabelTag(key) {
-					outdated[key] = true
-				}
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(outdated))
-}
-
-// configFetchTime is how long after its launch an instance is taken to have read its nodeup configuration. That is among the first
-// things that it does; most nodes have joined by then.
-const configFetchTime = 5 * time.Minute
-
-// relabelsTemplate reports whether the template that a group launches differs from its desired one only in tags and labels.
-func (p Policy) relabelsTemplate(want, have topology.AutoScalingGroup) bool {
-	current, found := p.findTemplateContent(have.LaunchTemplate, have.Template)
-	return found && DiffersOnlyInLabels(p.desiredTemplate(want), want.BootFiles, current)
-}
-
-// desiredTemplate returns the content of a desired group's template. For a group that is deferred, that is a version in AWS.
-func (p Policy) desiredTemplate(group topology.AutoScalingGroup) topology.LaunchTemplate {
-	if kept, found := p.findTemplateContent(group.LaunchTemplate, group.Template); found {
-		return kept
-	}
-
-	template, _ := topology.Find[topology.LaunchTemplate](p.want, group.LaunchTemplate)
-	return template
-}
-
-func (p Policy) findTemplateContent(template topology.Ref, digest string) (topology.LaunchTemplate, bool) {
-	for _, version := range p.TemplateVersions[template] {
-		if version.Digest == digest {
-			return version.Content, true
-		}
-	}
-	return topology.LaunchTemplate{}, false
-}
-
-// findRebootLosses returns, by digest, the versions of a group's template whose nodes could get the desired labels in place, but
-// would then lack something after a reboot. The values say what. Tags alone never cause that: the nodeup configuration lacks them.
-func (p Policy) findRebootLosses(group topology.AutoScalingGroup) map[string]string {
-	want := p.desiredTemplate(group)
-
-	losses := map[string]string{}
-	for _, version := range p.TemplateVersions[group.LaunchTemplate] {
-		keepsConfig := version.Content.BootHash() == want.BootHash()
-		if keepsConfig || !DiffersOnlyInLabels(want, group.BootFiles, version.Content) {
-			continue
-		}
-
-		if loss := findRebootLoss(want, group.BootFiles); loss != "" {
-			losses[version.Digest] = loss
-		}
-	}
-	return losses
-}
-
-// findRelabelable returns, by ID, the group's instances whose tags or labels are outdated, and which need no replacement for that.
-func (p Policy) findRelabelable(group topology.AutoScalingGroup, instances []topology.Instance) map[string]RelabeledInstance {
-	want := p.desiredTemplate(group)
-	versions := p.TemplateVersions[group.LaunchTemplate]
-
-	isEquivalent := map[string]bool{group.Template: true} // by digest
-	for _, version := range versions {
-		if version.Digest != group.Template {
-			isEquivalent[version.Digest] = DiffersOnlyInLabels(want, group.BootFiles, version.Content)
-		}
-	}
-
-	found := map[string]RelabeledInstance{}
-	for _, instance := range instances {
-		if instance.Owner() != group.Ref() || instance.IsGone() {
-			continue
-		}
-
-		isUpToDate := instance.Template == group.Template && !instance.Relabel.IsPending()
-		if isUpToDate || !isEquivalent[instance.Template] || p.rebootLosses[instance.Template] != "" {
-			continue
-		}
-
-		relabeled := RelabeledInstance{Instance: instance, Tags: compareKeys(want.Tags, listEarlierTags(instance, versions))}
-		if instance.Role != topology.Bastion {
-			relabeled.Labels = listLabelChanges(relabeled.Tags)
-			settled := versions[instance.TemplateVersion].Content.Tags
-			relabeled.GetsNewLabels = slices.ContainsFunc(listChangedKeys(want.Tags, settled), isLabelTag)
-		}
-		if relabeled.Labels.IsEmpty() || p.canRelabelNode(group, instance) {
-			found[instance.ID] = relabeled
-		}
-	}
-	return found
-}
-
-// listEarlierTags returns the tags of each version whose keys an instance can have. There are several if a change has stopped halfway.
-func listEarlierTags(instance topology.Instance, versions map[string]topology.TemplateVersion) (earlier []topology.Tags) {
-	for _, number := range slices.Concat([]string{instance.TemplateVersion}, instance.Relabel.Pending) {
-		if version, exists := versions[number]; exists {
-			earlier = append(earlier, version.Content.Tags)
-		}
-	}
-	return earlier
-}
-
-// findReservedTagChange returns a reserved tag in which an instance's template differs from the desired one. It returns "" if there is
-// none, or if more than tags differ.
-func (p Policy) findReservedTagChange(group topology.AutoScalingGroup, instance topology.Instance) string {
-	want := p.desiredTemplate(group)
-	old, found := p.findTemplateContent(group.LaunchTemplate, instance.Template)
-	changed := listChangedKeys(want.Tags, old.Tags)
-	i := slices.IndexFunc(changed, isReservedTag)
-	if !found || i < 0 {
-		return ""
-	}
-
-	old.Tags = want.Tags
-	if old.Digest() != want.Digest() {
-		return ""
-	}
-	return changed[i]
-}
-
-// canRelabelNode reports whether an instance has a node that Quorate can label, or may still get one. One that has yet to read its
-// nodeup configuration never does: the new file no longer has the hash in its user data.
-func (p Policy) canRelabelNode(group topology.AutoScalingGroup, instance topology.Instance) bool {
-	settings := p.Rolling[group.Ref()]
-	if instance.IsInWarmPool() || settings.CloudOnly {
-		return false
-	}
-	if !p.Unjoined[instance.ID] {
-		return true
-	}
-
-	limit := settings.RecoveryLimit()
-	if have, _ := topology.Find[topology.AutoScalingGroup](p.have, group.Ref()); have.Template != instance.Template {
-		limit = min(limit, configFetchTime)
-	}
-	return p.Now.Sub(instance.Launched) < limit
-}
-
-// compareKeys returns the change that gives the tags in want to whatever has any mix of the earlier ones. It touches only the keys
-// in which those differ, so it removes only what a launch template has set.
-func compareKeys(want topology.Tags, earlier []topology.Tags) KeyChange {
-	change := KeyChange{Set: map[string]string{}}
-	for _, tags := range earlier {
-		for _, key := range listChangedKeys(want, tags) {
-			value, isWanted := want[key]
-			switch {
-			case isReservedTag(key): // only an edited record can name a version that has another
-			case isWanted:
-				change.Set[key] = value
-			default:
-				change.Remove = append(change.Remove, key)
-			}
-		}
-	}
-
-	slices.Sort(change.Remove)
-	change.Remove = slices.Compact(change.Remove)
-	return change
-}
-
-// listLabelChanges returns the change to a node's labels that a change to its instance's tags stands for.
-func listLabelChanges(tags KeyChange) KeyChange {
-	labels := KeyChange{Set: map[string]string{}}
-	for key, value := range tags.Set {
-		if label, isLabel := strings.CutPrefix(key, topology.TagLabelPrefix); isLabel {
-			labels.Set[label] = value
-		}
-	}
-	for _, key := range tags.Remove {
-		if label, isLabel := strings.CutPrefix(key, topology.TagLabelPrefix); isLabel {
-			labels.Remove = append(labels.Remove, label)
-		}
-	}
-	return labels
-}
-
-// listRelabeled returns the relabelable instances that are not replaced for another reason, oldest first. A held node stays
-// whatever asks for its replacement.
-func listRelabeled(relabelable map[string]RelabeledInstance, old []OldInstance, isHeld bool) []RelabeledInstance {
-	staying := maps.Clone(relabelable)
-	for _, instance := range old {
-		if !isHeld || instance.IsInWarmPool() {
-			delete(staying, instance.ID)
-		}
-	}
-
-	byAge := func(a, b RelabeledInstance) int { return compareByAge(a.Instance, b.Instance) }
-	return slices.SortedFunc(maps.Values(staying), byAge)
-}
-
-// relabelChange returns the pseudo-field change that counts the instances.
-func relabelChange(group topology.AutoScalingGroup, instances []RelabeledInstance) []FieldChange {
-	if len(instances) == 0 {
-		return nil
-	}
-
-	return []FieldChange{{
-		Path:   RelabelField,
-		Have:   printable.Count(len(instances), "running instance"),
-		Want:   "the tags and labels of template " + group.Template,
-		Effect: InPlace,
-	}}
 }
 
 // WithRelabeledAsCurrent returns a copy of instances in which those that await only the tags and labels of the template that their

@@ -31,7 +31,7 @@ func (c Change) ExplainNoRollback() string {
 // isPermanent returns [Change.Permanent]. Of the other refused deletions, only that of an etcd member can be a revert, and its new
 // volumes show that.
 func isPermanent(created topology.Resource, have topology.Topology) bool {
-	return created.Ref().Kind == topology.KindLoadBalancer && checkDeletion(created, have).IsSet()
+	return created.Ref().Kind == topology.KindLoadBalancer && CheckDeletion(created, have).IsSet()
 }
 
 // DescribeRefusedRevert returns what a revert of the change would have to do, and no plan may, such as "change subnets of
@@ -48,7 +48,7 @@ func (c Change) DescribeRefusedRevert() string {
 		return ""
 	}
 
-	for _, reverted := range kindRules[c.Ref.Kind].compare(c.Have, c.Want) {
+	for _, reverted := range Compare(c.Have, c.Want) {
 		if reverted.Effect == Forbid && c.Has(reverted.Path) {
 			return "change " + reverted.Path + " of " + c.Ref.String() + " back"
 		}
@@ -63,22 +63,7 @@ func (c Change) RollsOutTemplate() bool {
 	return hasNewTemplate || slices.ContainsFunc(c.Old, func(old OldInstance) bool { return old.Outdated })
 }
 
-// noteMissingRollbacks adds a note for each change that [Change.ExplainNoRollback] explains.
-func (p *Plan) noteMissingRollbacks() {
-	for _, change := range p.Changes {
-		if why := change.ExplainNoRollback(); why != "" {
-			p.addNote(change.Ref, "there is no rollback if its new nodes fail, because "+why)
-		}
-	}
-}
-
-// SwitchTags returns the change to a group's own tags that goes with a switch from one launch template to another. The group passes
-// its tags on to each instance, where they take precedence over the template's, so they decide a new node's labels too.
-func SwitchTags(group topology.AutoScalingGroup, from, to topology.LaunchTemplate) Change {
-	have := group
-	have.Tags = compareKeys(from.Tags, []topology.Tags{to.Tags}).Apply(group.Tags)
-
-	want := group
-	want.Tags = compareKeys(to.Tags, []topology.Tags{from.Tags}).Apply(group.Tags)
-	return Change{Ref: group.Ref(), Effect: InPlace, Want: want, Have: have, Fields: exactTags(want, have)}
+// ReleasesAddress reports whether the change returns an Elastic IP to AWS. A revert allocates a different address.
+func (c Change) ReleasesAddress() bool {
+	return c.Effect == Delete && c.Ref.Kind == topology.KindElasticIP
 }

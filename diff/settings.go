@@ -2,11 +2,16 @@ package diff
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/internal/yamldoc"
 )
+
+// ClusterManifestRef refers to the Cluster's manifest in the state store.
+var ClusterManifestRef = topology.StoreFile{Path: topology.ClusterManifest}.Ref()
 
 // A Setting is one field of a kops manifest that differs from the state store.
 type Setting struct {
@@ -25,7 +30,7 @@ func (s Setting) IsGroupSize() bool { return s.Path == "spec.minSize" || s.Path 
 
 // IsOpaque reports whether Have and Want do not show how the setting changes, because the value may be a secret.
 func (s Setting) IsOpaque() bool {
-	return s.Have == hiddenValue || s.Want == hiddenValue || s.Want == s.Have+changedSuffix
+	return s.Have == redact.Hidden || s.Want == redact.Hidden || s.Want == s.Have+changedSuffix
 }
 
 // Settings returns the manifest fields that the change edits, sorted by path. It returns nil unless the change is to the
@@ -34,7 +39,7 @@ func (c Change) Settings() []Setting {
 	group, isGroup := strings.CutPrefix(c.Ref.Name, "instancegroup/")
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
-	isManifest := c.Ref.Kind == topology.KindStoreFile && (isGroup || c.Ref == clusterManifestRef)
+	isManifest := c.Ref.Kind == topology.KindStoreFile && (isGroup || c.Ref == ClusterManifestRef)
 	if !isManifest || want.Pending != "" {
 		return nil
 	}
@@ -42,20 +47,20 @@ func (c Change) Settings() []Setting {
 		group = ""
 	}
 
-	wantSpec := readFields(want.Content)["spec"]
-	haveSpec := readFields(have.Content)["spec"]
+	wantSpec := yamldoc.ParseFields(want.Content)["spec"]
+	haveSpec := yamldoc.ParseFields(have.Content)["spec"]
 	return compareSettings(group, []string{"spec"}, wantSpec, haveSpec)
 }
 
 // compareSettings recursively compares the values at keyPath, and returns a Setting for each leaf that differs.
 func compareSettings(group string, keyPath []string, want, have any) []Setting {
-	if equalAsText(want, have) {
+	if yamldoc.EqualAsText(want, have) {
 		return nil
 	}
 
-	wantChildren, wantHasChildren := settingChildren(want)
-	haveChildren, haveHasChildren := settingChildren(have)
-	keys := unionKeys(wantChildren, haveChildren)
+	wantChildren, wantHasChildren := yamldoc.Children(want)
+	haveChildren, haveHasChildren := yamldoc.Children(have)
+	keys := lists.UnionKeys(wantChildren, haveChildren)
 	if wantHasChildren && haveHasChildren && len(keys) > 0 {
 		var found []Setting
 		for _, key := range keys {
@@ -68,48 +73,11 @@ func compareSettings(group string, keyPath []string, want, have any) []Setting {
 	setting := Setting{
 		Group: group,
 		Path:  strings.Join(keyPath, "."),
-		Have:  formatSettingValue(keyPath, have),
-		Want:  formatSettingValue(keyPath, want),
+		Have:  redact.Setting(keyPath, have),
+		Want:  redact.Setting(keyPath, want),
 	}
 	if setting.Have == setting.Want {
 		setting.Want += changedSuffix
 	}
 	return []Setting{setting}
-}
-
-// settingChildren returns the fields of a map, or the items of a list by name or index. It returns false for a string and for a
-// list of strings, which are displayed as one value.
-func settingChildren(value any) (map[string]any, bool) {
-	if fields, named := namedChildren(value); named || value == nil {
-		return fields, true
-	}
-
-	items, _ := value.([]any)
-	indexed := map[string]any{}
-	for i, item := range items {
-		if _, isText := item.(string); !isText {
-			indexed[strconv.Itoa(i)] = item
-		}
-	}
-	return indexed, len(items) > 0 && len(indexed) == len(items)
-}
-
-// formatSettingValue is like [formatSetting], but writes an empty value as YAML does, because "" means that a field is not set.
-func formatSettingValue(keyPath []string, value any) string {
-	switch value := value.(type) {
-	case map[string]any:
-		if len(value) == 0 {
-			return "{}"
-		}
-	case []any:
-		if len(value) == 0 {
-			return "[]"
-		}
-	}
-
-	text := formatSetting(keyPath, value)
-	if text == "" && value != nil {
-		return `""`
-	}
-	return text
 }

@@ -1,8 +1,6 @@
 package diff
 
 import (
-	"slices"
-
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -38,28 +36,4 @@ func Teardown(have topology.Topology, instances []topology.Instance) Plan {
 		plan.Changes = append(plan.Changes, change)
 	}
 	return plan
-}
-
-// explainCancelledTeardown adds a message to the changes of etcd volumes if a volume's tag shows that Quorate had started to
-// delete the cluster, which the manifests now keep. The message tells the user what happens to the data.
-func (p *Plan) explainCancelledTeardown(have topology.Topology) {
-	teardownStarted := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool {
-		return v.Tags[topology.TagRetired] != ""
-	})
-	if !teardownStarted {
-		return
-	}
-
-	for i := range p.Changes {
-		change := &p.Changes[i]
-		if change.Ref.Kind != topology.KindVolume || change.Reason.IsSet() {
-			continue
-		}
-
-		if change.Effect == Create {
-			change.Reason = condition.Of(condition.VolumeRecreated, "tag", topology.TagRetired)
-		} else if change.Effect == InPlace {
-			change.Reason = condition.Of(condition.DeletionTakenBack)
-		}
-	}
 }

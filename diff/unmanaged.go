@@ -5,7 +5,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/diff/security"
+	"github.com/quorate/quorate/internal/iampolicy"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -32,18 +34,9 @@ func isExclusive(want topology.Resource, i Item) bool {
 	case "inlinePolicies":
 		return i.Key == role.Name || i.Key == "additional."+role.Name || i.Key == topology.RetainedPolicy
 	case "managedPolicies":
-		return len(role.ManagedPolicies) > 0 || isInstanceRole(role)
+		return len(role.ManagedPolicies) > 0 || iampolicy.IsInstanceRole(role)
 	}
 	return false
-}
-
-// instanceRoles returns the names of the IAM roles that kops creates for the cluster's instances.
-func instanceRoles(cluster string) []string {
-	var names []string
-	for _, prefix := range []string{"masters", "nodes", "bastions", "apiservers"} {
-		names = append(names, topology.IAMName(prefix+"."+cluster))
-	}
-	return names
 }
 
 // Unmanaged is an item that was added to the cluster outside Quorate.
@@ -70,12 +63,13 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 	var found []Unmanaged
 	for ref, actual := range have.All() {
 		for _, item := range listUndesiredItems(want, actual) {
-			if inventory.contains(item.String()) || IsSSHKeyFile(ref) {
+			if inventory.Contains(item.String()) || IsSSHKeyFile(ref) {
 				continue
 			}
 
-			services := describeExposure(actual, want)
-			unmanaged := Unmanaged{Item: item, Exposes: cmp.Or(services, describeOpenPorts(actual, want)), ExposesService: services != ""}
+			services := security.DescribeExposure(actual, want)
+			ports := security.DescribeOpenPorts(actual, want)
+			unmanaged := Unmanaged{Item: item, Exposes: cmp.Or(services, ports), ExposesService: services != ""}
 			unmanaged.Remove = slices.ContainsFunc(remove, unmanaged.matches)
 			found = append(found, unmanaged)
 		}
@@ -89,7 +83,7 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 func listUndesiredItems(want topology.Topology, actual topology.Resource) []Item {
 	desired, wanted := want.Get(actual.Ref())
 	if !wanted {
-		if topology.OwnershipOf(actual) != topology.Owned || alwaysKeptReason(actual) != "" {
+		if topology.OwnershipOf(actual) != topology.Owned || AlwaysKeptReason(actual) != "" {
 			return nil
 		}
 		return []Item{{Ref: actual.Ref()}}
@@ -98,7 +92,7 @@ func listUndesiredItems(want topology.Topology, actual topology.Resource) []Item
 	if topology.OwnershipOf(desired) != topology.Owned {
 		return nil
 	}
-	extra := subtract(itemsOf(actual), itemsOf(desired))
+	extra := lists.Subtract(itemsOf(actual), itemsOf(desired))
 	return slices.DeleteFunc(extra, func(item Item) bool { return isExclusive(desired, item) })
 }
 
@@ -135,20 +129,18 @@ func removeWithGroups(found []Unmanaged, have topology.Topology) {
 	}
 }
 
-// isUnmanaged reports whether an item was added outside Quorate.
-func (p Policy) isUnmanaged(item Item) bool {
-	return slices.ContainsFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Item == item })
-}
-
-// keepsUnmanaged reports whether an item is unmanaged, and the user has not asked to remove it.
-func (p Policy) keepsUnmanaged(item Item) bool {
+// LookupUnmanaged returns the entry of [Policy.Unmanaged] for an item, if it was added outside Quorate.
+func (p Policy) LookupUnmanaged(item Item) (Unmanaged, bool) {
 	i := slices.IndexFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Item == item })
-	return i >= 0 && !p.Unmanaged[i].Remove
+	if i < 0 {
+		return Unmanaged{}, false
+	}
+	return p.Unmanaged[i], true
 }
 
-// keepUnmanagedEntries returns want plus the unmanaged entries of have that must be kept, so that an update does not remove
+// KeepUnmanagedEntries returns want plus the unmanaged entries of have that must be kept, so that an update does not remove
 // them.
-func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Resource {
+func (p Policy) KeepUnmanagedEntries(want, have topology.Resource) topology.Resource {
 	ref := want.Ref()
 	if !slices.ContainsFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Ref == ref }) {
 		return want
@@ -160,56 +152,15 @@ func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Reso
 		}
 
 		mustKeep := func(key string) bool {
-			return p.keepsUnmanaged(Item{Ref: ref, Field: name, Key: key})
+			unmanaged, found := p.LookupUnmanaged(Item{Ref: ref, Field: name, Key: key})
+			return found && !unmanaged.Remove
 		}
 		actual := reflect.ValueOf(fieldValue(have, name))
 		field.Set(mergeEntries(field, actual, mustKeep))
 	})
 }
 
-// unmanagedResources returns the unmanaged items that are whole resources and must be kept.
-func (p Policy) unmanagedResources(have topology.Topology) []topology.Resource {
-	var resources []topology.Resource
-	for _, unmanaged := range p.Unmanaged {
-		if unmanaged.Field == "" && !unmanaged.Remove {
-			resource, _ := have.Get(unmanaged.Ref)
-			resources = append(resources, resource)
-		}
-	}
-	return resources
-}
-
-// isChild reports whether a resource can only exist as part of the resources that it refers to, as a listener or a rule does.
-func isChild(r topology.Resource) bool {
+// IsChild reports whether a resource can only exist as part of the resources that it refers to, as a listener or a rule does.
+func IsChild(r topology.Resource) bool {
 	return r.Ref().Kind == topology.KindListener || settingKinds[r.Ref().Kind]
-}
-
-// deleteWithParents plans the deletion of each unmanaged child resource, such as a rule or listener, whose parent the plan
-// deletes.
-func (p Policy) deleteWithParents(plan *Plan, have topology.Topology) {
-	for _, r := range p.unmanagedResources(have) {
-		needs := topology.Dependencies(r)
-		i := slices.IndexFunc(needs, func(need topology.Ref) bool { return plan.Change(need).Effect == Delete })
-		if i >= 0 && isChild(r) {
-			plan.Changes = append(plan.Changes, Change{
-				Ref:    r.Ref(),
-				Effect: Delete,
-				Have:   r,
-				Reason: condition.Of(condition.UnmanagedDeletedWithParent, "resource", needs[i]),
-			})
-		}
-	}
-}
-
-// listUnmanaged fills plan.Unmanaged with the unmanaged items that the plan keeps, except those that a lifecycle override
-// ignores.
-func (p Policy) listUnmanaged(plan *Plan) {
-	for _, u := range p.Unmanaged {
-		lifecycle := p.Lifecycles.Of(u.Ref, u.Field).Lifecycle
-		entryRemoved := u.Field != "" && u.Remove && lifecycle.Manages()
-		removed := entryRemoved || plan.Change(u.Ref).Effect == Delete
-		if !removed && lifecycle != topology.Ignore {
-			plan.Unmanaged = append(plan.Unmanaged, u)
-		}
-	}
 }

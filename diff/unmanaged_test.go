@@ -1,42 +1,21 @@
 package diff_test
 
 import (
-	"net/netip"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/difftest"
 )
 
-func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {
-	t.Helper()
-	topo, err := topology.New(resources...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return topo
-}
-
-func ownedGroup(name string) topology.SecurityGroup {
-	return topology.SecurityGroup{Name: name + ".example.com", Ownership: topology.Owned}
-}
-
-func ingressRule(group topology.SecurityGroup, protocol string, from, to int, source string) topology.SecurityGroupRule {
-	r := topology.SecurityGroupRule{Group: group.Ref(), Direction: topology.Ingress, Protocol: protocol, FromPort: from, ToPort: to, Ownership: topology.Owned}
-	var err error
-	if r.CIDR, err = netip.ParsePrefix(source); err != nil {
-		r.Peer = topology.Given(source)
-	}
-	return r
-}
-
 func TestWhatAnUnmanagedRuleExposes(t *testing.T) {
-	masters, nodes := ownedGroup("masters"), ownedGroup("nodes")
-	ssh := ingressRule(nodes, "tcp", 22, 22, "10.0.0.0/8")
-	web := ingressRule(nodes, "tcp", 8000, 8100, "0.0.0.0/0")
-	ofService := ingressRule(nodes, "tcp", 31080, 31080, "0.0.0.0/0")
+	masters, nodes := difftest.SecurityGroup("masters"), difftest.SecurityGroup("nodes")
+	ssh := difftest.IngressRule(nodes, "tcp", 22, 22, "10.0.0.0/8")
+	web := difftest.IngressRule(nodes, "tcp", 8000, 8100, "0.0.0.0/0")
+	ofService := difftest.IngressRule(nodes, "tcp", 31080, 31080, "0.0.0.0/0")
 	ofService.ForService = true
 
 	for _, c := range []struct {
@@ -45,24 +24,24 @@ func TestWhatAnUnmanagedRuleExposes(t *testing.T) {
 		// removed is set if quorate.dev/remove-unmanaged: exposed removes the rule.
 		removed bool
 	}{
-		{rule: ingressRule(nodes, "tcp", 22, 22, "0.0.0.0/0"), want: "SSH", removed: true},
-		{rule: ingressRule(nodes, "tcp", 22, 22, "::/0"), want: "SSH", removed: true},
-		{rule: ingressRule(nodes, "tcp", 22, 22, "sg-vpn"), want: "SSH", removed: true},
-		{rule: ingressRule(nodes, "tcp", 0, 65535, "10.1.0.0/16")}, // the manifests allow SSH from there
-		{rule: ingressRule(masters, "-1", -1, -1, "sg-of-a-service")},
-		{rule: ingressRule(masters, "-1", -1, -1, "10.1.0.0/16"), want: "SSH, the Kubernetes API, etcd", removed: true},
-		{rule: ingressRule(masters, "tcp", 4000, 4001, "10.1.0.0/16"), want: "etcd", removed: true},
+		{rule: difftest.IngressRule(nodes, "tcp", 22, 22, "0.0.0.0/0"), want: "SSH", removed: true},
+		{rule: difftest.IngressRule(nodes, "tcp", 22, 22, "::/0"), want: "SSH", removed: true},
+		{rule: difftest.IngressRule(nodes, "tcp", 22, 22, "sg-vpn"), want: "SSH", removed: true},
+		{rule: difftest.IngressRule(nodes, "tcp", 0, 65535, "10.1.0.0/16")}, // the manifests allow SSH from there
+		{rule: difftest.IngressRule(masters, "-1", -1, -1, "sg-of-a-service")},
+		{rule: difftest.IngressRule(masters, "-1", -1, -1, "10.1.0.0/16"), want: "SSH, the Kubernetes API, etcd", removed: true},
+		{rule: difftest.IngressRule(masters, "tcp", 4000, 4001, "10.1.0.0/16"), want: "etcd", removed: true},
 
-		{rule: ingressRule(nodes, "tcp", 10250, 10250, "0.0.0.0/0"), want: "tcp port 10250"},
-		{rule: ingressRule(nodes, "udp", 53, 54, "::/0"), want: "udp ports 53 to 54"},
-		{rule: ingressRule(nodes, "tcp", 443, 443, "128.0.0.0/1"), want: "tcp port 443"},
-		{rule: ingressRule(nodes, "tcp", 10250, 10250, "10.0.0.0/8")},
-		{rule: ingressRule(nodes, "tcp", 10250, 10250, "fc00::/7")},
-		{rule: ingressRule(nodes, "tcp", 8080, 8080, "0.0.0.0/0")}, // the manifests open it too
+		{rule: difftest.IngressRule(nodes, "tcp", 10250, 10250, "0.0.0.0/0"), want: "tcp port 10250"},
+		{rule: difftest.IngressRule(nodes, "udp", 53, 54, "::/0"), want: "udp ports 53 to 54"},
+		{rule: difftest.IngressRule(nodes, "tcp", 443, 443, "128.0.0.0/1"), want: "tcp port 443"},
+		{rule: difftest.IngressRule(nodes, "tcp", 10250, 10250, "10.0.0.0/8")},
+		{rule: difftest.IngressRule(nodes, "tcp", 10250, 10250, "fc00::/7")},
+		{rule: difftest.IngressRule(nodes, "tcp", 8080, 8080, "0.0.0.0/0")}, // the manifests open it too
 		{rule: ofService},
 	} {
-		want := topologyOf(t, masters, nodes, ssh, web)
-		have := topologyOf(t, masters, nodes, ssh, web, c.rule)
+		want := difftest.NewTopology(t, masters, nodes, ssh, web)
+		have := difftest.NewTopology(t, masters, nodes, ssh, web, c.rule)
 
 		found := diff.FindUnmanaged(want, have, nil, []string{"exposed"})
 
@@ -73,13 +52,13 @@ func TestWhatAnUnmanagedRuleExposes(t *testing.T) {
 }
 
 func TestOnlyResourcesInInventoryAreDeleted(t *testing.T) {
-	nodes, bastion, db := ownedGroup("nodes"), ownedGroup("bastion"), ownedGroup("db")
-	ours, theirs, orphan := ingressRule(nodes, "tcp", 1, 1, "10.0.0.0/8"), ingressRule(nodes, "tcp", 2, 2, "10.0.0.0/8"), ingressRule(bastion, "tcp", 3, 3, "10.0.0.0/8")
+	nodes, bastion, db := difftest.SecurityGroup("nodes"), difftest.SecurityGroup("bastion"), difftest.SecurityGroup("db")
+	ours, theirs, orphan := difftest.IngressRule(nodes, "tcp", 1, 1, "10.0.0.0/8"), difftest.IngressRule(nodes, "tcp", 2, 2, "10.0.0.0/8"), difftest.IngressRule(bastion, "tcp", 3, 3, "10.0.0.0/8")
 	template := topology.LaunchTemplate{Name: "theirs", SecurityGroups: []topology.Ref{db.Ref()}, Ownership: topology.Owned}
-	want, have := topologyOf(t, nodes), topologyOf(t, nodes, bastion, db, ours, theirs, orphan, template)
-	inventory := diff.Inventory{}.With(topologyOf(t, nodes, bastion, db, ours), nil)
+	want, have := difftest.NewTopology(t, nodes), difftest.NewTopology(t, nodes, bastion, db, ours, theirs, orphan, template)
+	inventory := diff.Inventory{}.With(difftest.NewTopology(t, nodes, bastion, db, ours), nil)
 
-	plan := diff.Policy{Unmanaged: diff.FindUnmanaged(want, have, inventory, nil)}.Between(want, have, nil)
+	plan := planner.Between(diff.Policy{Unmanaged: diff.FindUnmanaged(want, have, inventory, nil)}, want, have, nil)
 	got := map[topology.Ref]string{}
 	for _, c := range plan.Changes {
 		got[c.Ref] += c.Effect.String()
@@ -95,16 +74,16 @@ func TestOnlyResourcesInInventoryAreDeleted(t *testing.T) {
 	}, got); d != "" {
 		t.Error(d)
 	}
-	if left := inventory.Existing(topologyOf(t, nodes, theirs)); !cmp.Equal(left, diff.Inventory{nodes.Ref().String()}) {
+	if left := inventory.Existing(difftest.NewTopology(t, nodes, theirs)); !cmp.Equal(left, diff.Inventory{nodes.Ref().String()}) {
 		t.Errorf("the inventory after the deletions is %q, want only the nodes group", left)
 	}
 }
 
 func TestAClassicLoadBalancerKeepsAnUnmanagedListener(t *testing.T) {
 	api, theirs := topology.ClassicListener{Port: 443}, topology.ClassicListener{Port: 80}
-	want := topologyOf(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{api}, Ownership: topology.Owned})
-	have := topologyOf(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{theirs, api}, Ownership: topology.Owned})
-	if plan := (diff.Policy{Unmanaged: diff.FindUnmanaged(want, have, nil, nil)}).Between(want, have, nil); !plan.Empty() {
+	want := difftest.NewTopology(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{api}, Ownership: topology.Owned})
+	have := difftest.NewTopology(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{theirs, api}, Ownership: topology.Owned})
+	if plan := planner.Between(diff.Policy{Unmanaged: diff.FindUnmanaged(want, have, nil, nil)}, want, have, nil); !plan.Empty() {
 		t.Errorf("changes = %+v, want none", plan.Changes)
 	}
 }
@@ -136,7 +115,7 @@ func TestCuttingAccessIsDestructive(t *testing.T) {
 		"another target group":   {group(), group(topology.Given("arn")), diff.RiskInPlace},
 		"a removed target group": {group(topology.Given("arn")), group(), diff.RiskDestructive},
 	} {
-		if got := (diff.Policy{}).Between(topologyOf(t, c.want), topologyOf(t, c.have), nil).Risk(); got != c.risk {
+		if got := planner.Between(diff.Policy{}, difftest.NewTopology(t, c.want), difftest.NewTopology(t, c.have), nil).Risk(); got != c.risk {
 			t.Errorf("%s: the risk is %s, want %s", name, got, c.risk)
 		}
 	}
@@ -146,7 +125,7 @@ func TestLifecycleOverridesForMissingRole(t *testing.T) {
 	role := topology.IAMRole{Name: "nodes", InlinePolicies: []topology.InlinePolicy{{Name: "nodes", Document: "{}"}}, Ownership: topology.Owned}
 	profile := topology.InstanceProfile{Name: "nodes", Role: role.Ref(), Ownership: topology.Owned}
 	plan := func(task string, l topology.Lifecycle) diff.Plan {
-		return diff.Policy{Lifecycles: topology.LifecycleOverrides{{Task: task, Lifecycle: l}}}.Between(topologyOf(t, role, profile), topologyOf(t), nil)
+		return planner.Between(diff.Policy{Lifecycles: topology.LifecycleOverrides{{Task: task, Lifecycle: l}}}, difftest.NewTopology(t, role, profile), difftest.NewTopology(t), nil)
 	}
 	if p := plan("IAMRole", topology.ExistsAndWarnIfChanges); len(p.Warnings) != 1 || len(p.Changes) != 1 || p.Change(profile.Ref()).Effect != diff.Forbid {
 		t.Errorf("got warnings %q and changes %+v, want one warning and the profile forbidden", p.Warnings, p.Changes)

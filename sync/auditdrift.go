@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -71,8 +71,8 @@ func auditDriftOf(news drift.News) audit.Drift {
 	converted := audit.Drift{
 		Resource: news.Resource,
 		Field:    news.Path,
-		Found:    diff.HideSecret(keyPath, news.Have),
-		Wanted:   diff.HideSecret(keyPath, news.Want),
+		Found:    redact.HideSecret(keyPath, news.Have),
+		Wanted:   redact.HideSecret(keyPath, news.Want),
 	}
 
 	if event := news.Event; event != nil {

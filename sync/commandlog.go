@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
@@ -57,7 +58,7 @@ func (l *CommandLog) Begin(ctx context.Context, planned *planning.Planned) error
 	}
 
 	record := newStartRecord(reconcile.Result{Planned: *planned}, "")
-	record.Fields = planned.Plan.ManifestEdits()
+	record.Fields = changelog.ListPlannedEdits(planned.Plan)
 	return l.announce(ctx, record, text+": "+planned.Render().Summary())
 }
 

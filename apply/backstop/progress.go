@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
@@ -119,7 +120,7 @@ func (p *Progress) observeKarpenter(in Input) {
 func (p *Progress) startOverIfWorkIsNew(in Input) {
 	var templates []string
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		templates = append(templates, diff.BootRevision(in.Want, group))
+		templates = append(templates, revision.Boot(in.Want, group))
 	}
 	target := hashValues(templates, in.Plan.IsTeardown())
 
@@ -142,7 +143,7 @@ func (p *Progress) startOverIfWorkIsNew(in Input) {
 // observeGroup measures a group by its counts and not by its instances, so that an autoscaler cannot keep the clock from running.
 func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial groupstatus.Trial) {
 	ref := group.Ref()
-	name := group.Name + " " + diff.BootRevision(in.Have(), group)
+	name := group.Name + " " + revision.Boot(in.Have(), group)
 
 	p.observeRemovals(in, ref, name)
 	if !trial.Since.IsZero() && trial.SuspendedAt.IsZero() {

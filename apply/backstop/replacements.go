@@ -7,6 +7,8 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/groupstatus"
@@ -46,7 +48,7 @@ func identifyChange(in input.Cluster, ref topology.Ref) string {
 			volumeSizes = append(volumeSizes, volume.SizeGiB)
 		}
 	}
-	return hashValues(diff.BootRevision(want, group), group.LaunchSettings().Digest(), volumeSizes, diff.AddonRevisions(want))
+	return hashValues(revision.Boot(want, group), group.LaunchSettings().Digest(), volumeSizes, addons.Revisions(want))
 }
 
 // observeReplacements forgets the changes that are over, and the canaries that have a working successor.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -71,7 +72,7 @@ func (in Cluster) revisionOf(cluster topology.Topology, group topology.AutoScali
 	if in.Unplanned {
 		return groupstatus.Revision{Template: group.Template} // the boot files were not read
 	}
-	return groupstatus.Revision{Template: group.Template, Boot: diff.BootRevision(cluster, group)}
+	return groupstatus.Revision{Template: group.Template, Boot: revision.Boot(cluster, group)}
 }
 
 // IsInAttempt reports whether a group is in the middle of a change that the manifests still ask for.

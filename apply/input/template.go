@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
@@ -201,7 +202,7 @@ func (in Cluster) HasNewerTemplate(ref topology.Ref) bool {
 	if !wasRead || template.Digest() != want.Template {
 		return true
 	}
-	return diff.MayFix(template, want.BootFiles, versions[in.MarksOf(ref).RolledFrom.Version].Content, launched.Content)
+	return revision.MayFix(template, want.BootFiles, versions[in.MarksOf(ref).RolledFrom.Version].Content, launched.Content)
 }
 
 // IsRevert reports whether the manifests want the launch template back that a group's unfinished attempt began from.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/nodes"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -78,7 +78,7 @@ func (in Cluster) WorkerGroups() (groups []WorkerGroup) {
 
 func (in Cluster) listLeftFromSurge(group topology.Ref) (ids []string) {
 	members := topology.ActiveInstances(group, in.Instances)
-	for _, instance := range diff.SelectLeftFromSurge(members, in.CountExtra(group)) {
+	for _, instance := range nodes.SelectLeftFromSurge(members, in.CountExtra(group)) {
 		ids = append(ids, instance.ID)
 	}
 	return ids

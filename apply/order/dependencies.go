@@ -34,7 +34,7 @@ var implicitDependencies = map[topology.Kind]topology.Kind{
 var addonChannel = topology.StoreFile{Path: topology.BootstrapChannel}.Ref()
 
 // clusterManifest must be written after the channel. Until then, it has the tags of the addons that the channel lists; see
-// [diff.SpareNodes].
+// addons.SpareNodes.
 var clusterManifest = topology.StoreFile{Path: topology.ClusterManifest}.Ref()
 
 // sortKey returns the key by which a change is sorted. It puts the addon channel after the other files in its folder.

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -62,7 +63,7 @@ func (w world) reconcile(t *testing.T, in input.Cluster, want ...topology.Resour
 	wanted := w.Topology(t, want...)
 	clients := w.Clients()
 	state := w.observe(t, wanted)
-	in.Plan = diff.Policy{}.Between(wanted, state.Topology, state.Instances)
+	in.Plan = planner.Between(diff.Policy{}, wanted, state.Topology, state.Instances)
 	in.Plan.Changes = slices.DeleteFunc(in.Plan.Changes, func(c diff.Change) bool {
 		return !slices.ContainsFunc(want, func(r topology.Resource) bool { return r.Ref() == c.Ref })
 	})

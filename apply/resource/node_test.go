@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -133,7 +134,7 @@ func TestWarmPoolInstancesAreReplacedAllAtOnce(t *testing.T) {
 	instances := append(w.observedWarmInstances(t, want, old), serving)
 	claimed := topology.Instance{ID: "i-taken", Group: want.Ref(), Template: old, State: "running", Lifecycle: "Warmed:Stopped"}
 	instances = append(instances, claimed) // AWS has since taken it from the warm pool
-	plan := diff.Policy{}.Between(topologyWithOnly(t, want), topologyWithOnly(t, want), instances)
+	plan := planner.Between(diff.Policy{}, topologyWithOnly(t, want), topologyWithOnly(t, want), instances)
 	waits, err := w.remover(plan).RenewWarmPool(t.Context(), want)
 	if err != nil {
 		t.Fatal(err)

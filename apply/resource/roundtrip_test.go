@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
@@ -70,7 +71,7 @@ func (w *world) converge(t *testing.T, cluster desired.Cluster, want topology.To
 		if len(state.Leftovers) > 0 {
 			t.Fatalf("unexpected leftovers: %v", state.Leftovers)
 		}
-		plan := diff.Policy{}.Between(want, state.Topology, nil)
+		plan := planner.Between(diff.Policy{}, want, state.Topology, nil)
 		if plan.Empty() {
 			return
 		}
@@ -78,7 +79,7 @@ func (w *world) converge(t *testing.T, cluster desired.Cluster, want topology.To
 		w.runSteps(t, plan)
 		w.settle(t)
 	}
-	for _, c := range (diff.Policy{}).Between(want, w.observe(t, cluster).Topology, nil).Changes {
+	for _, c := range planner.Between(diff.Policy{}, want, w.observe(t, cluster).Topology, nil).Changes {
 		t.Errorf("after %d reconciles the plan still has %s %s: %+v", maxReconciles, c.Effect, c.Ref, c.Fields)
 	}
 	t.FailNow()

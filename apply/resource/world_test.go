@@ -26,6 +26,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/topology"
@@ -166,7 +167,7 @@ func (w *world) update(t *testing.T, want topology.Resource) {
 func (w *world) change(t *testing.T, want topology.Resource) diff.Change {
 	t.Helper()
 	wanted := w.topology(t, want)
-	for _, c := range (diff.Policy{}).Between(wanted, w.topology(t), nil).Changes {
+	for _, c := range planner.Between(diff.Policy{}, wanted, w.topology(t), nil).Changes {
 		if c.Ref == want.Ref() {
 			return c
 		}

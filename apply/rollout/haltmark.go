@@ -10,7 +10,8 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
@@ -84,7 +85,7 @@ func hashManifests(in input.Cluster, ref topology.Ref) groupstatus.ManifestDiges
 
 	return groupstatus.ManifestDigests{
 		Spec: fmt.Sprintf("%.4x", sha256.Sum256([]byte(in.UntaggedDigest))),
-		Boot: diff.LaunchRevision(in.Committed, group, in.Bindings),
+		Boot: revision.Launch(in.Committed, group, in.Bindings),
 	}
 }
 
@@ -113,7 +114,7 @@ func HasFix(in input.Cluster, group topology.Ref, halt groupstatus.Halt) bool {
 	template, _ := topology.Find[topology.LaunchTemplate](in.Committed, wanted.LaunchTemplate)
 	retagged := failed.Content
 	retagged.Tags = template.Tags
-	if wasRead && diff.MayFix(retagged, nil, versions[from.Version].Content, failed.Content) {
+	if wasRead && revision.MayFix(retagged, nil, versions[from.Version].Content, failed.Content) {
 		return true
 	}
 
@@ -128,14 +129,14 @@ func changesAddonOf(halt groupstatus.Halt, want topology.Topology) bool {
 		return false
 	}
 
-	names := slices.Collect(maps.Keys(diff.AddonRevisions(want)))
+	names := slices.Collect(maps.Keys(addons.Revisions(want)))
 	wanted := strings.Split(hashAddons(want, names), ",")
 	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wanted, hash) })
 }
 
 // hashAddons returns a comma-separated list with a short hash of the name and content of each named addon.
 func hashAddons(cluster topology.Topology, names []string) string {
-	contents := diff.AddonRevisions(cluster)
+	contents := addons.Revisions(cluster)
 	var hashes []string
 	for _, name := range names {
 		if contents[name] != "" {

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/topology"
@@ -14,13 +15,13 @@ import (
 // restartKopsController makes kops-controller admit a group's new instance profile, before the group can launch a node with it. It
 // returns a wait until every pod is younger than the last update of the addons, and zero for any other change.
 func restartKopsController(in input.Cluster, change diff.Change) action.Decision {
-	if !diff.IntroducesNodeRole(in.Want, in.Have(), change) || !in.Kubernetes.Nodes.HasAccess {
+	if !addons.IntroducesNodeRole(in.Want, in.Have(), change.Want) || !in.Kubernetes.Nodes.HasAccess {
 		return action.Decision{}
 	}
 	waitFor := func(why string) condition.Condition { return condition.Of(condition.RoleNotAdmitted, "why", why) }
 
 	// A pod that started now would read the old list again.
-	if in.Kubernetes.Addons[diff.KopsControllerAddon] != diff.AddonHashes(in.Want)[diff.KopsControllerAddon] {
+	if in.Kubernetes.Addons[addons.KopsController] != addons.Hashes(in.Want)[addons.KopsController] {
 		return action.Wait(waitFor("the control plane has yet to apply its addon"))
 	}
 

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -44,7 +45,7 @@ func TestKopsControllerIsRestartedOnePodAtATime(t *testing.T) {
 
 			in.Kubernetes = actual.Kubernetes{Nodes: actual.Nodes{HasAccess: true, ByInstance: map[string]kube.Node{}}, AddonsUpdatedAt: updated}
 			if !tc.isAddonPending {
-				in.Kubernetes.Addons = diff.AddonHashes(in.Want)
+				in.Kubernetes.Addons = addons.Hashes(in.Want)
 			}
 			for i, pod := range []kube.Pod{tc.podA, tc.podB} {
 				id := string(rune('a' + i))
@@ -78,7 +79,7 @@ func clusterWithProfile(t *testing.T, name string) topology.Topology {
 	t.Helper()
 	profile := topology.InstanceProfile{Name: name, Ownership: topology.Shared}
 	template := topology.LaunchTemplate{Name: "nodes", InstanceProfile: profile.Ref(), Ownership: topology.Owned}
-	channel := "spec: {addons: [{name: " + diff.KopsControllerAddon + ", manifestHash: " + name + "}]}"
+	channel := "spec: {addons: [{name: " + addons.KopsController + ", manifestHash: " + name + "}]}"
 
 	cluster, err := topology.New(profile, template,
 		topology.AutoScalingGroup{Name: "master", Role: topology.ControlPlane, Ownership: topology.Owned},

@@ -10,6 +10,8 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -42,12 +44,12 @@ func summarizePlan(in input.Cluster) planSummary {
 		createsCluster: !in.HasControlPlane() || in.Stopped,
 		digest:         rolloutDigest(in.Want),
 		capacity:       capacityDigest(in.Want),
-		wantedAddons:   diff.AddonHashes(in.Want),
+		wantedAddons:   addons.Hashes(in.Want),
 	}
 
 	// A new cluster has installed none of the addons in its state store.
 	if !plan.createsCluster {
-		plan.storedAddons = diff.AddonHashes(in.Have())
+		plan.storedAddons = addons.Hashes(in.Have())
 	}
 
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Expected()) {
@@ -146,9 +148,9 @@ const digestBytes = 8
 func rolloutDigest(want topology.Topology) string {
 	sum := sha256.New()
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		fmt.Fprintln(sum, group.Name, diff.BootRevision(want, group))
+		fmt.Fprintln(sum, group.Name, revision.Boot(want, group))
 	}
-	fmt.Fprintln(sum, diff.AddonRevisions(want))
+	fmt.Fprintln(sum, addons.Revisions(want))
 	return hex.EncodeToString(sum.Sum(nil)[:digestBytes])
 }
 

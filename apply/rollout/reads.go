@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -16,8 +17,8 @@ import (
 // NeedsAddons reports whether the observation for [Advance] must include the installed addons.
 func (r Record) NeedsAddons(in input.Cluster) bool {
 	tracksAddons := r.Active && len(r.Addons) > 0
-	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
-	addsRole := slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool { return diff.IntroducesNodeRole(in.Want, in.Have(), c) })
+	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(addons.Hashes(in.Want), addons.Hashes(in.Have()))
+	addsRole := slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool { return addons.IntroducesNodeRole(in.Want, in.Have(), c.Want) })
 	return tracksAddons || changesAddons || addsRole || needsKarpenterAddon(in.Plan)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -30,7 +31,7 @@ func MayReleasePermissions(in input.Cluster) bool {
 	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(role topology.IAMRole) bool {
 		return diff.RetainsPermissions(role)
 	})
-	retains = retains || diff.HasOldNodeProfile(in.Want, in.Have(), in.Facts.TemplateVersions)
+	retains = retains || addons.HasOldNodeProfile(in.Want, in.Have(), in.Facts.TemplateVersions)
 
 	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(group topology.AutoScalingGroup) bool {
 		return in.HasUnfinishedRollout(group.Ref())

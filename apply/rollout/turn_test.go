@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
@@ -125,7 +126,7 @@ func planLineup(t *testing.T, edits []func(*lineup)) (input.Cluster, *rollout.St
 	in := l.in
 	in.Topology = topologyOf(t, have...)
 	in.Want = topologyOf(t, want...)
-	in.Plan = diff.Policy{Rolling: in.Rolling}.Between(in.Want, in.Topology, in.Instances)
+	in.Plan = planner.Between(diff.Policy{Rolling: in.Rolling}, in.Want, in.Topology, in.Instances)
 	in.Steps = order.Steps(in.Plan, nil)
 	in = in.WithMode(in.Mode)
 

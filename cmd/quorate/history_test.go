@@ -14,7 +14,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -93,15 +92,15 @@ func TestHistoryVerifyDoesNotVouchForASecondKey(t *testing.T) {
 }
 
 func TestHistoryShowsWhoMadeAFieldAndWhatHasNoCommit(t *testing.T) {
-	size := diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.maxSize", Old: "2", New: "3"}
-	ssh := diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "0.0.0.0/0", IsItem: true}
+	size := changelog.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.maxSize", Old: "2", New: "3"}
+	ssh := changelog.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "0.0.0.0/0", IsItem: true}
 	merge := changelog.Commit{
 		Authors: []string{"Eve", "Dan"},
 		Fields:  []changelog.Field{{ManifestEdit: size, Authors: []string{"Dan"}}},
 	}
 	record := audit.Record{
 		Commits: []changelog.Commit{merge},
-		Gap:     changelog.Gap{Reason: "a field has no commit", Fields: []diff.ManifestEdit{ssh}},
+		Gap:     changelog.Gap{Reason: "a field has no commit", Fields: []changelog.ManifestEdit{ssh}},
 	}
 
 	want := []string{

@@ -142,3 +142,17 @@ func (p Plan) apiDowntimeNote() string {
 	}
 	return " No API downtime is expected."
 }
+
+// memberAvailability returns the text for the Availability row of a plan's overview table, when the plan replaces an etcd member:
+// how many members run meanwhile.
+func (p Plan) memberAvailability() string {
+	members := 0
+	for _, l := range p.Lines {
+		if old, ok := l.Change.Have.(topology.Volume); ok && replacesMember(l.Change) {
+			members = len(old.Members)
+		}
+	}
+
+	text := fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data.", members-1, members)
+	return text + p.apiDowntimeNote()
+}

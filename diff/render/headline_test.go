@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -21,7 +22,7 @@ func planOf(t *testing.T, have, want []topology.Resource) Plan {
 	}
 
 	var plan Plan
-	for _, change := range (diff.Policy{}).Between(after, before, nil).Changes {
+	for _, change := range planner.Between(diff.Policy{}, after, before, nil).Changes {
 		plan.Lines = append(plan.Lines, Line{Change: change})
 	}
 	return plan

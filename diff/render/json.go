@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/security"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/topology"
@@ -44,9 +45,9 @@ type jsonPlan struct {
 	// Irreversible is about the whole change, so it can be set although none of Changes has it.
 	Irreversible bool `json:"irreversible,omitempty"`
 
-	Security      []diff.SecurityFinding `json:"security,omitempty"`
-	Drift         []jsonDrift            `json:"drift,omitempty"`
-	Confirmations []confirm.Request      `json:"confirmations,omitempty"`
+	Security      []security.Finding `json:"security,omitempty"`
+	Drift         []jsonDrift        `json:"drift,omitempty"`
+	Confirmations []confirm.Request  `json:"confirmations,omitempty"`
 }
 
 // jsonDrift is a drifted resource. Effect is the effect that correcting it would have.

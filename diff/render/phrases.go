@@ -294,3 +294,27 @@ func shortenBoth(have, want string) (shortHave, shortWant string) {
 	wordStart := strings.LastIndexAny(have[:shared], "/:-, ") + 1
 	return shortenValue("…" + have[wordStart:]), shortenValue("…" + want[wordStart:])
 }
+
+// memberPhrases returns phrases for the plan's one-line description. They name the control-plane nodes that move to another zone,
+// and count the etcd volumes that are replaced within their zone.
+func (p Plan) memberPhrases() []string {
+	var phrases []string
+	withinZone := 0
+	for _, line := range p.Lines {
+		member := line.Change.Member
+		if member == nil {
+			continue
+		}
+
+		if line.Change.Has("zone") {
+			phrases = append(phrases, fmt.Sprintf("move the control-plane node in %s to %s", member.From.Zones[0], member.To.Zones[0]))
+		} else {
+			withinZone++
+		}
+	}
+
+	if withinZone > 0 {
+		phrases = append(phrases, "replace "+printable.Count(withinZone, "etcd volume"))
+	}
+	return slices.Compact(phrases) // the volumes of one node move together
+}

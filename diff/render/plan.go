@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/security"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -37,7 +39,7 @@ type Plan struct {
 	Unmanaged []diff.Unmanaged
 	Leftovers []Leftover
 	// Security lists the security-sensitive changes in the manifests.
-	Security []diff.SecurityFinding
+	Security []security.Finding
 	// Instances lists the instances that are terminated when the cluster is deleted.
 	Instances []topology.Instance
 	// At is when AWS was observed. If it is zero, the ages of leftovers are not shown.
@@ -106,10 +108,6 @@ func (p Plan) Irreversible() bool {
 	return p.explainIrreversible() != ""
 }
 
-func (p Plan) hasIrreversibleLine() bool {
-	return slices.ContainsFunc(p.Lines, func(l Line) bool { return l.Irreversible })
-}
-
 // reason returns the reason of the change if it has one, and otherwise the reason for its position in the order.
 func (l Line) reason() string {
 	if l.Change.Reason.IsSet() {
@@ -140,4 +138,118 @@ func (p Plan) countByEffect() map[diff.Effect]int {
 		counts[l.Change.Effect]++
 	}
 	return counts
+}
+
+// FirstPlan explains the plan of a cluster that exists in AWS, and that Quorate has never applied.
+type FirstPlan struct {
+	// Terraform is set if the cluster appears to have been created with kops update cluster --target terraform.
+	Terraform bool `json:"terraform"`
+	// Causes explains why each resource differs. The JSON output has each cause next to its change instead.
+	Causes map[topology.Ref]string `json:"-"`
+	// Disruptive lists the resources whose changes remove, replace or overwrite something.
+	Disruptive []topology.Ref `json:"disruptive,omitempty"`
+}
+
+// describeCause returns the line that explains why a resource differs. It returns "" if f is nil or has no cause for ref.
+func (f *FirstPlan) describeCause(ref topology.Ref) string {
+	if f == nil || f.Causes[ref] == "" {
+		return ""
+	}
+	if slices.Contains(f.Disruptive, ref) {
+		return "disruptive; cause: " + f.Causes[ref]
+	}
+	return "cause: " + f.Causes[ref]
+}
+
+const terraformAdvice = "This cluster appears to have been created with kops update cluster --target terraform. " +
+	"Once Quorate manages it, do not run terraform apply or destroy on it: see docs/how-to/adopt-from-terraform.md."
+
+// firstPlanText returns the advice that is printed below the plan of an existing cluster that Quorate has never applied. It
+// returns nil for other plans.
+func (p Plan) firstPlanText() []string {
+	first := p.FirstPlan
+	if first == nil {
+		return nil
+	}
+
+	var sentences []string
+	if first.Terraform {
+		sentences = append(sentences, terraformAdvice)
+	}
+	if len(p.Lines) == 0 || p.isRefused() {
+		return sentences
+	}
+
+	const intro = "Quorate has never applied this cluster, and this first plan "
+	if len(first.Disruptive) == 0 {
+		return append(sentences, intro+"only adds, so it needs no confirmation.")
+	}
+	return append(sentences, intro+"removes, replaces or overwrites something in "+printable.Count(len(first.Disruptive), "change")+
+		". To keep something as it is, write it into the manifests.")
+}
+
+// A Leftover is an AWS resource that has the cluster's tags but that no plan changes. It is only reported.
+type Leftover struct {
+	Kind topology.Kind `json:"kind"`
+	ID   string        `json:"id"`
+	Name string        `json:"name,omitempty"`
+	// Created is zero if AWS does not report a creation time.
+	Created time.Time `json:"created,omitzero"`
+	// Age is filled in when the plan is rendered.
+	Age    string `json:"age,omitempty"`
+	Reason string `json:"reason"`
+	// InTheWay is set if the leftover blocks the deletion of the cluster.
+	InTheWay bool `json:"inTheWay,omitempty"`
+}
+
+// String describes the leftover in one line.
+func (l Leftover) String() string {
+	text := string(l.Kind) + " " + l.ID
+	if l.Name != "" {
+		text += " (" + l.Name + ")"
+	}
+	switch {
+	case l.Age != "":
+		text += ", " + l.Age + " old,"
+	case !l.Created.IsZero():
+		text += ", created on " + l.Created.UTC().Format(time.DateOnly) + ","
+	}
+
+	if l.InTheWay {
+		return text + " blocks the deletion: " + l.Reason
+	}
+	return text + " is left over: " + l.Reason
+}
+
+// leftoversWithAge returns a copy of p.Leftovers with Age filled in where it is known.
+func (p Plan) leftoversWithAge() []Leftover {
+	aged := slices.Clone(p.Leftovers)
+	for i, l := range aged {
+		if !l.Created.IsZero() && !p.At.IsZero() {
+			aged[i].Age = printable.Age(p.At.Sub(l.Created))
+		}
+	}
+	return aged
+}
+
+// Page is the full plan of one cluster for a pull request, for when it does not fit in the comment. It holds nothing more
+// sensitive than the comment does.
+type Page struct {
+	Cluster     string `json:"cluster"`
+	Head        string `json:"head"`
+	Base        string `json:"base"`
+	Branch      string `json:"branch"`
+	PullRequest int    `json:"pull"`
+
+	// Risk says how disruptive the plan is, such as "rolling". Text is the message of the pull request's commit status.
+	Risk  string   `json:"risk"`
+	Text  string   `json:"text"`
+	Notes []string `json:"notes,omitempty"`
+
+	// Plan is the text that quorate plan prints. Digest is a hash of the plan's changes, and AWSStateDigest is a hash of the AWS
+	// state that was observed at the time At.
+	Plan           string    `json:"plan,omitempty"`
+	Digest         string    `json:"digest"`
+	AWSStateDigest string    `json:"seen"`
+	At             time.Time `json:"at"`
 }

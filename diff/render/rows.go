@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -221,7 +222,7 @@ func (p Plan) explainIrreversible() string {
 		return ""
 	case slices.ContainsFunc(p.Lines, upgradesAPIServers), p.upgradesLater():
 		return "Not possible after the first control-plane node: Kubernetes cannot be downgraded."
-	case p.hasIrreversibleLine():
+	case slices.ContainsFunc(p.Lines, func(line Line) bool { return line.Irreversible }):
 		return "Not possible once it has started: etcd cannot be downgraded."
 	case p.MayUpgrade:
 		return "Not possible if the old API servers run an older minor version, which is unknown without access to Kubernetes."
@@ -354,4 +355,125 @@ func (p Plan) accessLine() string {
 		return "Security group rules or IAM roles change, but no field of the manifests widens access."
 	}
 	return "No change in access."
+}
+
+func replacesMember(c diff.Change) bool { return c.Member != nil }
+
+// canReplaceMember reports whether c changes a volume of an etcd cluster that is large enough to have a member replaced.
+func canReplaceMember(c diff.Change) bool {
+	old, _ := c.Have.(topology.Volume)
+	return len(old.Members) >= diff.MinMembersToReplace
+}
+
+// countNodes counts, by role, the nodes that the plan replaces and those that it removes without a replacement.
+func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
+	replaced = map[topology.Role]int{}
+	removed = map[topology.Role]int{}
+	for _, line := range p.Lines {
+		group, drains := line.Change.DrainedGroup()
+		if !drains {
+			continue
+		}
+
+		drained, surplus := countDrained(line.Change)
+		replaced[group.InstanceRole()] += drained - surplus
+		removed[group.InstanceRole()] += surplus
+	}
+
+	if n := p.countMemberNodes(); n > 0 {
+		replaced[topology.ControlPlane] += n
+	}
+	return replaced, removed
+}
+
+// countDrained counts the nodes that a change drains, and those among them that get no replacement.
+func countDrained(change diff.Change) (drained, surplus int) {
+	for _, old := range change.Old {
+		if !old.IsInWarmPool() {
+			drained++
+		}
+	}
+	if change.Effect == diff.Delete {
+		return drained, drained
+	}
+
+	for _, field := range change.Fields {
+		if field.Path == diff.SurplusField {
+			return drained, len(strings.Split(field.Have, ", ")) // the field lists the instance IDs
+		}
+	}
+	return drained, 0
+}
+
+// formatNodeCounts returns phrases such as "3 workers", in the order in which the roles are rolled.
+func formatNodeCounts(counts map[topology.Role]int) []string {
+	roles := []struct {
+		role topology.Role
+		name string
+	}{
+		{topology.Bastion, "bastion"},
+		{topology.ControlPlane, "control-plane node"},
+		{topology.APIServer, "API server node"},
+		{topology.Worker, "worker"},
+	}
+
+	var parts []string
+	for _, role := range roles {
+		n := counts[role.role]
+		if n > 1 && role.role == topology.ControlPlane {
+			parts = append(parts, printable.Count(n, role.name)+" (one zone at a time)")
+		} else if n > 0 {
+			parts = append(parts, printable.Count(n, role.name))
+		}
+	}
+	return parts
+}
+
+// countMemberNodes counts the control-plane nodes whose etcd members get new, empty volumes.
+func (p Plan) countMemberNodes() int {
+	groups := map[string]bool{}
+	for _, l := range p.Lines {
+		if replacesMember(l.Change) {
+			groups[l.Change.Member.From.Name] = true
+		}
+	}
+	return len(groups)
+}
+
+// currencySymbols has the symbols of the currencies that AWS bills in.
+var currencySymbols = map[string]string{"USD": "$", "CNY": "CN¥"}
+
+// CostChange returns the difference in the monthly cost of the instances, such as "+$12.30". It returns "" if the difference is
+// zero or unknown.
+func (p Plan) CostChange() string {
+	if !p.Cost.Known || p.Cost.Monthly == 0 {
+		return ""
+	}
+
+	sign := "+"
+	if p.Cost.Monthly < 0 {
+		sign = "-"
+	}
+	return fmt.Sprintf("%s%s%.2f", sign, currencySymbols[p.Cost.Currency], math.Abs(p.Cost.Monthly))
+}
+
+// costLine returns the text of the Cost row. It says that it covers only instances, because the plan may also add volumes or gateways.
+func (p Plan) costLine() string {
+	switch {
+	case !p.Cost.Known:
+		return ""
+	case p.Cost.Monthly == 0:
+		return "No change for instances."
+	}
+	return p.CostChange() + " a month for instances."
+}
+
+// trafficLine returns the text of the Traffic row, or "" if the plan adds no zone.
+func (p Plan) trafficLine() string {
+	traffic := p.Cost.Traffic
+	if traffic.Zones == 0 {
+		return ""
+	}
+	return fmt.Sprintf("AWS charges for traffic between the %d zones: about %d GiB a month, plus what workloads send.",
+		traffic.Zones, traffic.MonthlyGiB)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/security"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -37,7 +38,7 @@ func TestTheRowsOfTagsAndLabels(t *testing.T) {
 			want: []string{"quorum-affecting: a safeguard of the rolling update is changed, which replaces no node but needs the approvals of a roll"},
 		},
 		"a security finding does not hide why a label is rolling": {
-			plan: Plan{Lines: relabel, Risk: diff.RiskRolling, IndirectRisk: diff.OverwrittenLabel, Security: []diff.SecurityFinding{{}}},
+			plan: Plan{Lines: relabel, Risk: diff.RiskRolling, IndirectRisk: diff.OverwrittenLabel, Security: []security.Finding{{}}},
 			row:  "Risk",
 			want: []string{"⚠ security, rolling: review the security changes below", "rolling: " + needsApprovals},
 		},

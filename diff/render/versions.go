@@ -40,16 +40,6 @@ func (v versionChange) verb() string {
 	return "upgrade"
 }
 
-// phrase returns a text such as "upgrade Kubernetes from 1.34.8 to 1.35.5".
-func (v versionChange) phrase() string {
-	return fmt.Sprintf("%s %s from %s to %s", v.verb(), v.component, v.from, v.to)
-}
-
-// sentence returns a text such as "etcd is upgraded from 3.5.31 to 3.6.12.".
-func (v versionChange) sentence() string {
-	return fmt.Sprintf("%s is %sd from %s to %s.", v.component, v.verb(), v.from, v.to)
-}
-
 // versionPhrases returns the headline phrases for new versions of Kubernetes, etcd and kops.
 func (p Plan) versionPhrases() []string {
 	kubernetes := p.kubernetesVersionChange()
@@ -65,7 +55,7 @@ func (p Plan) versionPhrases() []string {
 	var phrases []string
 	for _, change := range slices.Concat([]versionChange{kubernetes}, etcd, []versionChange{kops}) {
 		if change.isSet() {
-			phrases = append(phrases, change.phrase())
+			phrases = append(phrases, fmt.Sprintf("%s %s from %s to %s", change.verb(), change.component, change.from, change.to))
 		}
 	}
 	return phrases
@@ -140,7 +130,7 @@ func isEtcdVersion(setting diff.Setting) bool {
 func (p Plan) etcdVersionLine() string {
 	var sentences []string
 	for _, change := range p.etcdVersionChanges() {
-		sentences = append(sentences, change.sentence())
+		sentences = append(sentences, fmt.Sprintf("etcd is %sd from %s to %s.", change.verb(), change.from, change.to))
 	}
 	return strings.Join(sentences, " ")
 }

@@ -124,9 +124,9 @@ var answers = []struct {
 	},
 	{
 		question: "is it the same change?",
-		ask:      "diff.BootRevision",
+		ask:      "revision.Boot",
 		name:     "UserDataWithoutHash",
-		files:    []string{"diff/labels.go", "diff/revision.go"},
+		files:    []string{"diff/revision/revision.go"},
 	},
 }
 

@@ -181,7 +181,8 @@ func TestPackagesThatDecideImportNoClient(t *testing.T) {
 	all := packageImports(t)
 	clients := []string{"internal/awsapi", "internal/etcdclient", "internal/kubeclient"}
 	deciders := []string{
-		"actual/health", "apply/admission", "apply/availability", "apply/backstop", "apply/pace", "apply/quorum", "diff", "sync/rules",
+		"actual/health", "apply/admission", "apply/availability", "apply/backstop", "apply/pace", "apply/quorum", "diff/planner",
+		"sync/rules",
 	}
 
 	visited := map[string]bool{}

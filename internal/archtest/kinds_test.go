@@ -82,6 +82,8 @@ func TestEveryKindHasItsFileAndItsRowInEveryStage(t *testing.T) {
 		for _, kind := range all {
 			file := stage.dir + "/" + strings.ToLower(kind) + ".go"
 			switch {
+			case stage.dir == "diff":
+				continue // its tables have a few lines each, and share a file for each AWS service
 			case stage.dir == "sim/awssim" && strings.HasPrefix(kind, "Store"):
 				file = stage.dir + "/object.go" // to AWS, state store files are S3 objects
 			case stage.dir == "desired/terraform" && strings.HasPrefix(kind, "Store"):

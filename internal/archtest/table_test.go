@@ -82,7 +82,56 @@ var importRules = map[string]importRule{
 	},
 
 	// Compare: compute and format the plan.
-	"diff": {[]string{"internal/condition", "internal/karpenter", "internal/printable", "internal/topology", "internal/groupstatus"}, pureStageReason},
+	"diff": {
+		[]string{
+			"diff/addons", "diff/manifest", "diff/revision", "diff/security", "internal/cidr", "internal/condition",
+			"internal/iampolicy", "internal/karpenter", "internal/lists", "internal/printable", "internal/redact", "internal/topology",
+			"internal/yamldoc",
+		},
+		pureStageReason,
+	},
+	"diff/addons": {
+		[]string{"diff/manifest", "internal/topology", "internal/yamldoc"},
+		"it edits what kops has rendered, and does not depend on plans",
+	},
+	"diff/manifest": {
+		[]string{"internal/lists", "internal/topology", "internal/yamldoc"},
+		"it decodes manifests, and does not depend on plans",
+	},
+	"diff/membership": {
+		[]string{"diff", "internal/condition", "internal/lists", "internal/printable", "internal/topology"},
+		pureStageReason,
+	},
+	"diff/nodes": {
+		[]string{"diff", "diff/revision", "internal/condition", "internal/karpenter", "internal/printable", "internal/topology"},
+		pureStageReason,
+	},
+	"diff/planner": {
+		[]string{
+			"diff", "diff/addons", "diff/manifest", "diff/membership", "diff/nodes", "diff/prune", "internal/condition",
+			"internal/groupstatus", "internal/iampolicy", "internal/karpenter", "internal/lists", "internal/printable",
+			"internal/topology",
+		},
+		pureStageReason,
+	},
+	"diff/prune": {
+		[]string{
+			"diff", "diff/addons", "diff/manifest", "diff/security", "internal/condition", "internal/lists", "internal/printable",
+			"internal/redact", "internal/topology", "internal/yamldoc",
+		},
+		pureStageReason,
+	},
+	"diff/revision": {
+		[]string{"internal/lists", "internal/topology"},
+		"it compares launch templates, and does not depend on plans",
+	},
+	"diff/security": {
+		[]string{
+			"diff/manifest", "internal/cidr", "internal/iampolicy", "internal/lists", "internal/printable", "internal/redact",
+			"internal/topology", "internal/yamldoc",
+		},
+		"it judges manifests and rules, and does not depend on plans",
+	},
 	"diff/render": {
 		[]string{"internal/condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "internal/topology"},
 		"it formats a plan, and must not be able to change or apply one",
@@ -96,6 +145,7 @@ var importRules = map[string]importRule{
 			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "internal/condition", "diff",
 			"internal/awsapi", "internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample",
 			"internal/netutil", "internal/printable", "internal/topology", "internal/groupstatus",
+			"diff/addons", "diff/membership",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
@@ -112,6 +162,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"apply/action", "apply/availability", "apply/creation", "apply/input", "apply/order", "internal/condition", "diff",
 			"internal/confirm", "internal/printable", "internal/topology", "internal/groupstatus",
+			"diff/addons", "diff/revision",
 		},
 		pureStageReason,
 	},
@@ -132,6 +183,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "internal/condition", "diff",
 			"internal/confirm", "internal/topology", "internal/groupstatus",
+			"diff/nodes", "diff/revision",
 		},
 		"it defines plain values, and which template a group launches",
 	},
@@ -182,6 +234,7 @@ var importRules = map[string]importRule{
 			"actual", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption", "apply/eviction",
 			"apply/input", "apply/order", "apply/pace", "apply/quorum", "internal/condition", "diff", "internal/awscall", "internal/confirm",
 			"internal/karpenter", "internal/kube", "internal/printable", "internal/topology", "internal/groupstatus",
+			"diff/addons", "diff/revision",
 		},
 		operationReason,
 	},
@@ -194,10 +247,11 @@ var importRules = map[string]importRule{
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "apply/input", "internal/condition", "desired", "internal/kopsbin", "desired/templates", "diff",
+			"actual/health", "apply", "apply/input", "internal/condition", "desired", "internal/kopsbin", "desired/templates",
 			"diff/render", "internal/awsapi", "internal/awscall", "internal/batch", "internal/confirm", "internal/durable",
 			"internal/etcdbackup", "internal/format", "internal/prices", "internal/printable", "internal/watchdog", "sync/...",
 			"internal/topology",
+			"internal/redact",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
@@ -230,6 +284,7 @@ var importRules = map[string]importRule{
 			"internal/printable", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift", "sync/reconcile/identity",
 			"sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning", "sync/reconcile/records",
 			"sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "internal/topology",
+			"diff/revision",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
@@ -242,8 +297,9 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/bootfiles": {
 		[]string{
-			"actual", "actual/discovery", "desired", "internal/kopsbin", "desired/kopsfields", "desired/rendering", "diff",
+			"actual", "actual/discovery", "desired", "internal/kopsbin", "desired/kopsfields", "desired/rendering",
 			"internal/awsapi", "internal/karpenter", "internal/kopskeys", "internal/kopsstore", "internal/topology",
+			"diff/revision",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
 	},
@@ -251,6 +307,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"apply/backstop", "internal/condition", "desired", "diff", "internal/confirm", "internal/durable", "internal/printable",
 			"sync/hosts/commitstatus", "sync/state", "internal/topology", "internal/groupstatus",
+			"internal/redact",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",
 	},
@@ -275,6 +332,7 @@ var importRules = map[string]importRule{
 			"internal/printable", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records", "sync/reconcile/restoring",
 			"sync/reconcile/upgradepath", "internal/topology", "internal/groupstatus",
+			"diff/addons", "diff/manifest", "diff/planner", "diff/prune", "diff/security",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
@@ -302,6 +360,7 @@ var importRules = map[string]importRule{
 			"internal/confirm", "internal/printable", "internal/watchdog", "sync/rules", "sync/git/changelog", "sync/git/gitrepo",
 			"sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/state",
 			"sync/status", "sync/rollouts", "sync/view/statustext", "internal/topology",
+			"diff/manifest",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},
@@ -324,7 +383,10 @@ var importRules = map[string]importRule{
 
 	// Git, Git hosts and rules.
 	"sync/git/changelog": {
-		[]string{"diff", "internal/printable", "sync/git/gitrepo", "sync/git/manifests"},
+		[]string{
+			"diff", "internal/printable", "sync/git/gitrepo", "sync/git/manifests", "internal/lists", "internal/redact",
+			"internal/topology", "internal/yamldoc",
+		},
 		"it compares the manifests of commits, and knows nothing of rollouts",
 	},
 	"sync/git/gitrepo": {
@@ -362,11 +424,14 @@ var importRules = map[string]importRule{
 
 	// Views, which present the status.
 	"sync/audit": {
-		[]string{"diff", "internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
+		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/bundle": {
-		[]string{"internal/condition", "diff", "internal/printable", "sync/status", "sync/view/findings", "internal/topology"},
+		[]string{
+			"internal/condition", "diff", "internal/printable", "sync/status", "sync/view/findings", "internal/topology",
+			"diff/planner",
+		},
 		"it redacts what it is given, and reads nothing itself",
 	},
 	"sync/view/findings": {
@@ -470,6 +535,16 @@ var importRules = map[string]importRule{
 	"internal/watchdog":  {nil, "every loop and network client imports it, so it must not import any of them"},
 	"internal/zoneloss":  {[]string{"internal/printable", "internal/topology"}, "it is a pure function of a topology"},
 
+	// Helpers of the comparison.
+	"internal/cidr":      {nil, "it only compares address ranges"},
+	"internal/iampolicy": {[]string{"internal/topology", "internal/yamldoc"}, "it compares policy documents, and makes no calls"},
+	"internal/lists":     {nil, "it knows nothing about the items of its lists"},
+	"internal/redact": {
+		[]string{"internal/printable", "internal/yamldoc"},
+		"it hides secrets without knowing where a value is shown",
+	},
+	"internal/yamldoc": {nil, "it reads YAML without knowing what it means"},
+
 	// The simulator, the demo and test helpers.
 	"sim/awssim": {
 		[]string{"internal/instancetype", "internal/prices", "sim/simnet"},
@@ -509,7 +584,8 @@ var importRules = map[string]importRule{
 		},
 		"it drives the product from end to end, and the product does not depend on it",
 	},
-	"test/framework/doctest": {nil, "it only handles Markdown"},
+	"test/framework/difftest": {[]string{"diff/manifest", "internal/topology"}, "it only builds plain values for tests"},
+	"test/framework/doctest":  {nil, "it only handles Markdown"},
 	"sim/etcdmanager": {
 		[]string{"sim/awssim", "sim/keyset", "sim/simnet"},
 		"it simulates etcd-manager, and must not copy the product's assumptions about it",
@@ -584,6 +660,10 @@ var importRules = map[string]importRule{
 var mayImportParent = map[string]string{
 	"actual/discovery": "it reads the state that package actual defines, and actual does not import it",
 	"actual/health":    "it judges the observation that package actual defines, and actual does not import it",
+	"diff/membership":  "it builds the plans that package diff defines, and diff does not import it",
+	"diff/nodes":       "it builds the plans that package diff defines, and diff does not import it",
+	"diff/planner":     "it builds the plans that package diff defines, and diff does not import it",
+	"diff/prune":       "it builds the plans that package diff defines, and diff does not import it",
 	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
 }
 

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
 )
@@ -78,7 +77,7 @@ type Record struct {
 	Base string        `json:"base,omitempty"`
 	Gap  changelog.Gap `json:"incomplete,omitzero"`
 	// Fields are the edits that a command is about to make to the manifests in the state store. They need be in no commit.
-	Fields []diff.ManifestEdit `json:"fields,omitempty"`
+	Fields []changelog.ManifestEdit `json:"fields,omitempty"`
 
 	// Commit is where the record's note is: 40 hex digits. Author has the authors of all Commits, and PullRequest and Approver are
 	// set only if there is one. The result of a halt has all four of the commit that has caused it.

@@ -40,7 +40,7 @@ type Cluster struct {
 	// Gaps are the parts that could not be collected.
 	Gaps []Gap `json:"gaps,omitempty"`
 
-	// Policy, Desired, Observed and Instances are the inputs of [diff.Policy.Between]. Desired is empty if there was no diff.
+	// Policy, Desired, Observed and Instances are the inputs of [planner.Between]. Desired is empty if there was no diff.
 	Policy    diff.Policy         `json:"diffPolicy"`
 	Desired   topology.Topology   `json:"desired"`
 	Observed  topology.Topology   `json:"observed"`

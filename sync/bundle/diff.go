@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -28,7 +29,7 @@ func (c Cluster) WriteDiff(w io.Writer) {
 		return
 	}
 
-	plan := c.Policy.Between(c.Desired, c.Observed, c.Instances)
+	plan := planner.Between(c.Policy, c.Desired, c.Observed, c.Instances)
 	for _, change := range plan.Changes {
 		writeLine("  ", "%s %s%s", change.Effect, change.Ref, c.describeDeviation(change))
 		for _, field := range change.Fields {

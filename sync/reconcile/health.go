@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/topology"
@@ -85,7 +86,7 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 func listBootRevisions(have topology.Topology) map[topology.Ref]string {
 	revisions := map[topology.Ref]string{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](have) {
-		revisions[group.Ref()] = diff.BootRevision(have, group) + " " + group.LaunchSettings().Digest()
+		revisions[group.Ref()] = revision.Boot(have, group) + " " + group.LaunchSettings().Digest()
 	}
 	return revisions
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/promotion"
@@ -145,7 +146,7 @@ func TestWhenWorkersGrowDespiteAnotherGroupsRefusal(t *testing.T) {
 			planned.Cluster.Policy.Paused = c.paused
 			planned.Cluster.Topology = workers(9)
 			planned.State.Topology = workers(2)
-			planned.Plan = diff.Policy{}.Between(workers(9), workers(2), nil)
+			planned.Plan = planner.Between(diff.Policy{}, workers(9), workers(2), nil)
 			planned.Plan.Refuse(topology.AutoScalingGroup{Name: "db"}.Ref(), condition.Of(condition.StoppedCannotChange))
 
 			run := reconcileRun{Request: Request{Source: c.source}}

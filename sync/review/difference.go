@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -44,7 +44,7 @@ func digestDifference(before, after commitFiles) string {
 		names := slices.Sorted(slices.Values(slices.Concat(from.Names, to.Names)))
 		for _, name := range slices.Compact(names) {
 			old, edited := findCluster(from, name), findCluster(to, name)
-			if edits := diff.DigestEdits(readManifests(old), readManifests(edited)); edits != "" || old.File != edited.File {
+			if edits := manifest.DigestEdits(readManifests(old), readManifests(edited)); edits != "" || old.File != edited.File {
 				text = fmt.Appendf(text, "%q %q %q %s\n", name, old.File, edited.File, edits)
 			}
 		}
@@ -67,11 +67,11 @@ func findCluster(unit manifests.Unit, name string) desired.Cluster {
 	return desired.Cluster{}
 }
 
-func readManifests(cluster desired.Cluster) diff.Manifests {
+func readManifests(cluster desired.Cluster) manifest.Set {
 	if cluster.Name == "" {
-		return diff.Manifests{}
+		return manifest.Set{}
 	}
-	return diff.Manifests{Documents: cluster.Documents(), Annotations: cluster.Annotations()}
+	return manifest.Set{Documents: cluster.Documents(), Annotations: cluster.Annotations()}
 }
 
 func digestWithRules(text []byte, before, after commitFiles) string {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
@@ -34,11 +35,11 @@ func withChange(result reconcile.Result, subnet string) reconcile.Result {
 func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 	const pausedPath = "metadata.annotations.quorate.dev/paused"
 	var (
-		image  = merged(1, "image", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "a", New: "b"})
-		revert = merged(2, "revert", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "b", New: "a"})
-		tag    = merged(3, "tag", diff.ManifestEdit{Object: "Cluster", Path: "spec.cloudLabels.team", New: "a"})
-		pause  = merged(4, "pause", diff.ManifestEdit{Object: "Cluster", Path: pausedPath, New: "lunch"})
-		resume = merged(5, "resume", diff.ManifestEdit{Object: "Cluster", Path: pausedPath, Old: "lunch"})
+		image  = merged(1, "image", changelog.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "a", New: "b"})
+		revert = merged(2, "revert", changelog.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "b", New: "a"})
+		tag    = merged(3, "tag", changelog.ManifestEdit{Object: "Cluster", Path: "spec.cloudLabels.team", New: "a"})
+		pause  = merged(4, "pause", changelog.ManifestEdit{Object: "Cluster", Path: pausedPath, New: "lunch"})
+		resume = merged(5, "resume", changelog.ManifestEdit{Object: "Cluster", Path: pausedPath, Old: "lunch"})
 
 		rolling = withChange(rollingResult(3, "a", "b"), "own")
 		half    = withChange(rollingResult(3, "b"), "own")

@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -51,18 +50,18 @@ func (b branch) target() Target {
 // targetAt returns the target of a branch that has only one commit.
 func targetAt(commit string) Target { return branch{{Hash: commit}}.target() }
 
-func merged(number int, hash string, edit diff.ManifestEdit) changelog.Commit {
+func merged(number int, hash string, edit changelog.ManifestEdit) changelog.Commit {
 	return changelog.Commit{Hash: hash, PullRequest: changelog.PullRequest{Number: number}, Fields: []changelog.Field{{ManifestEdit: edit}}}
 }
 
 func TestARolloutAppliesARangeOfCommits(t *testing.T) {
 	var (
-		ssh      = merged(1, "ssh", diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "a", IsItem: true})
-		moreSSH  = merged(2, "more-ssh", diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "b", IsItem: true})
-		note     = merged(3, "note", diff.ManifestEdit{Object: "Cluster", Path: "metadata.annotations.note", New: "a"})
-		image    = merged(4, "image", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "a", New: "b"})
-		revert   = merged(5, "revert", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "b", New: "a"})
-		otherOne = merged(6, "other", diff.ManifestEdit{Object: "InstanceGroup batch", Path: "spec.image", Old: "a", New: "b"})
+		ssh      = merged(1, "ssh", changelog.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "a", IsItem: true})
+		moreSSH  = merged(2, "more-ssh", changelog.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "b", IsItem: true})
+		note     = merged(3, "note", changelog.ManifestEdit{Object: "Cluster", Path: "metadata.annotations.note", New: "a"})
+		image    = merged(4, "image", changelog.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "a", New: "b"})
+		revert   = merged(5, "revert", changelog.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "b", New: "a"})
+		otherOne = merged(6, "other", changelog.ManifestEdit{Object: "InstanceGroup batch", Path: "spec.image", Old: "a", New: "b"})
 
 		rolling = rollingResult(3, "a")
 		done    = rollingResult(3)

@@ -19,7 +19,7 @@ var nextReleaseEdits = []struct{ file, anchor, line string }{
 	{"internal/topology/launchtemplate.go", "type LaunchTemplate struct {", "NextEndpoint string `json:\"nextEndpoint\" default:\"enabled\"`"},
 	{"desired/terraform/launchtemplate.go", "template := topology.LaunchTemplate{", `NextEndpoint: metadata.stringAttr("http_endpoint"),`},
 	{"actual/discovery/templatecontent.go", "content := topology.LaunchTemplate{", `NextEndpoint: cmp.Or(string(metadata.HttpEndpoint), "enabled"),`},
-	{"diff/launchtemplate.go", "var launchTemplateFields = []fieldComparator{", `compareFields(InPlace, "nextEndpoint"),`},
+	{"diff/ec2.go", "var launchTemplateFields = []fieldComparator{", `compareFields(InPlace, "nextEndpoint"),`},
 
 	{"internal/topology/launchtemplate.go", "type BlockDevice struct {", "NextRate int `json:\"nextRate\" default:\"\"`"},
 	{"desired/kopsspec/cluster.go", "type Metadata struct {", "NextOwner string `json:\"nextOwner\"`"},

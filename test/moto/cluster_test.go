@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/topology"
@@ -63,7 +64,7 @@ func (c *cluster) observe() actual.State {
 }
 
 func (c *cluster) plan(state actual.State) diff.Plan {
-	return diff.Policy{}.Between(c.want.Topology, state.Topology, state.Instances)
+	return planner.Between(diff.Policy{}, c.want.Topology, state.Topology, state.Instances)
 }
 
 // converge reconciles until the plan is empty, and returns the first plan, formatted.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
@@ -21,7 +20,7 @@ type blame struct {
 
 	// versions has the manifests by commit, and differences how they differ from the step's, by [version.commit].
 	versions    map[string]version
-	differences map[string][]diff.ManifestEdit
+	differences map[string][]ManifestEdit
 	reads       int
 }
 
@@ -31,13 +30,13 @@ func newBlame(reader *Reader, cluster string, s step) *blame {
 		cluster:     cluster,
 		step:        s,
 		versions:    map[string]version{s.hash: s.after, s.Parent: s.before},
-		differences: map[string][]diff.ManifestEdit{},
+		differences: map[string][]ManifestEdit{},
 	}
 }
 
 // describe returns the step's commit with the edits. suspects are people who may have made any of them too. An edit whose author is
 // not found is omitted, so that it becomes a gap.
-func (b *blame) describe(edits []diff.ManifestEdit, suspects []string) (Commit, error) {
+func (b *blame) describe(edits []ManifestEdit, suspects []string) (Commit, error) {
 	commit := Commit{
 		Hash:           b.step.hash,
 		Subject:        b.step.Subject,
@@ -116,7 +115,7 @@ func (b *blame) listTouchingCommits() (touching []string, err error) {
 
 // findOrigins returns the commit that has made an edit, and the unreadable ones right before it, which may have done so instead.
 // It returns none if that commit is older than the range.
-func (b *blame) findOrigins(edit diff.ManifestEdit) ([]string, error) {
+func (b *blame) findOrigins(edit ManifestEdit) ([]string, error) {
 	if isMerge := len(b.step.Commits[b.step.hash].Parents) > 1; !isMerge {
 		return []string{b.step.hash}, nil
 	}
@@ -142,7 +141,7 @@ func (b *blame) findOrigins(edit diff.ManifestEdit) ([]string, error) {
 
 // follow goes back from a commit that has the result of an edit, to the one that has made it. It returns "" if that is not among
 // the commits of the step.
-func (b *blame) follow(edit diff.ManifestEdit, hash string, visited map[string]bool) (string, error) {
+func (b *blame) follow(edit ManifestEdit, hash string, visited map[string]bool) (string, error) {
 	commit, isMerged := b.step.Commits[hash]
 	if !isMerged || visited[hash] {
 		return "", nil
@@ -184,7 +183,7 @@ func (b *blame) follow(edit diff.ManifestEdit, hash string, visited map[string]b
 }
 
 // hadResultWhenParting reports whether the common ancestors of two parents of a merge all have the result of an edit.
-func (b *blame) hadResultWhenParting(edit diff.ManifestEdit, one, other, merge string) (bool, error) {
+func (b *blame) hadResultWhenParting(edit ManifestEdit, one, other, merge string) (bool, error) {
 	bases, err := b.reader.Repository.MergeBases(one, other)
 	if errors.Is(err, gitrepo.ErrUnrelated) {
 		return false, nil
@@ -203,7 +202,7 @@ func (b *blame) hadResultWhenParting(edit diff.ManifestEdit, one, other, merge s
 
 // hasResult reports whether a commit has the field of an edit as the step leaves it. A merged commit without readable manifests
 // counts as its first parent does. later is a descendant that has been read.
-func (b *blame) hasResult(edit diff.ManifestEdit, hash, later string) (bool, error) {
+func (b *blame) hasResult(edit ManifestEdit, hash, later string) (bool, error) {
 	current, err := b.readVersion(hash, later)
 	if err != nil {
 		return false, err
@@ -219,7 +218,7 @@ func (b *blame) hasResult(edit diff.ManifestEdit, hash, later string) (bool, err
 
 	differences, isKnown := b.differences[current.commit]
 	if !isKnown {
-		differences = diff.ListEdits(current.objects, b.step.after.objects)
+		differences = ListEdits(current.objects, b.step.after.objects)
 		b.differences[current.commit] = differences
 	}
 	return !slices.ContainsFunc(differences, edit.IsAffectedBy), nil

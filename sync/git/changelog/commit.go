@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/diff"
 )
 
 // A Commit is one commit of the branch that has changed the manifests of a cluster.
@@ -47,7 +45,7 @@ func (c Commit) HasManifests() bool { return !c.Unreadable && !c.RemovesCluster 
 
 // A Field is an edit of the manifests, and who has made it.
 type Field struct {
-	diff.ManifestEdit
+	ManifestEdit
 	// Authors are those of the commit that has made the edit, which a merge may only have brought. If commits right before that one
 	// cannot be parsed, their authors come first.
 	Authors []string `json:"authors,omitempty"`

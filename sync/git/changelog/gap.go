@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -13,7 +12,7 @@ type Gap struct {
 	// Reason is a sentence.
 	Reason string `json:"reason"`
 	// Fields are the first 500 edits that have no commit, if they are known.
-	Fields []diff.ManifestEdit `json:"fields,omitempty"`
+	Fields []ManifestEdit `json:"fields,omitempty"`
 }
 
 // IsZero reports whether there is no gap.
@@ -28,8 +27,8 @@ func findGap(base, head version, commits []Commit) Gap {
 		return Gap{Reason: fmt.Sprintf("the manifests of commit %.10s, which was applied before, cannot be read", base.commit)}
 	}
 
-	isExplained := func(edit diff.ManifestEdit) bool { return explains(commits, edit) }
-	unexplained := slices.DeleteFunc(diff.ListEdits(base.objects, head.objects), isExplained)
+	isExplained := func(edit ManifestEdit) bool { return explains(commits, edit) }
+	unexplained := slices.DeleteFunc(ListEdits(base.objects, head.objects), isExplained)
 	if len(unexplained) == 0 {
 		return Gap{}
 	}
@@ -42,7 +41,7 @@ func findGap(base, head version, commits []Commit) Gap {
 }
 
 // explains reports whether the last listed edit of a field has left it as the real edit does.
-func explains(commits []Commit, actual diff.ManifestEdit) bool {
+func explains(commits []Commit, actual ManifestEdit) bool {
 	for _, commit := range slices.Backward(commits) {
 		for _, listed := range commit.Fields {
 			if !actual.IsAffectedBy(listed.ManifestEdit) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/test/framework/testsize"
 )
 
@@ -201,7 +200,7 @@ func (r *gitRange) findAuthors(line string, sign int) (authors []string) {
 }
 
 // lineOf returns the line of the manifest that an edit adds (1) or removes (-1).
-func lineOf(edit diff.ManifestEdit) (line string, sign int) {
+func lineOf(edit ManifestEdit) (line string, sign int) {
 	switch {
 	case !edit.IsItem:
 		return strings.TrimPrefix(edit.Path, "spec.") + ": " + edit.New, 1
@@ -227,7 +226,7 @@ func checkRange(t *testing.T, want *gitRange, got Range) {
 			continue
 		}
 
-		isThisEdit := func(edit diff.ManifestEdit) bool {
+		isThisEdit := func(edit ManifestEdit) bool {
 			editedLine, editedSign := lineOf(edit)
 			return editedLine == line && editedSign == sign
 		}

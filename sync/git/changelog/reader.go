@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 )
@@ -151,7 +150,7 @@ func (w *lineWalk) isAtStart(current version, listed []Commit) bool {
 	}
 
 	// A force push can give the applied commits new hashes.
-	return w.base.isReadable() && len(diff.ListEdits(w.base.objects, current.objects)) == 0
+	return w.base.isReadable() && len(ListEdits(w.base.objects, current.objects)) == 0
 }
 
 // readChange compares a version with the last readable one before it, which it returns as previous if the line has one. commits
@@ -179,9 +178,9 @@ func (w *lineWalk) readChange(made version) (commits []Commit, previous version,
 		}
 	}
 
-	var edits []diff.ManifestEdit
+	var edits []ManifestEdit
 	if previous.isReadable() {
-		edits = diff.ListEdits(previous.objects, made.objects)
+		edits = ListEdits(previous.objects, made.objects)
 	}
 	if len(steps) == 0 || (previous.isReadable() && len(edits) == 0) {
 		return nil, previous, nil
@@ -228,11 +227,11 @@ func (w *lineWalk) readStep(after version) (next step, found bool, err error) {
 }
 
 // describeSteps converts the steps from one readable version to the next. The last gets the edits of them all.
-func (w *lineWalk) describeSteps(steps []step, edits []diff.ManifestEdit) (commits []Commit, err error) {
+func (w *lineWalk) describeSteps(steps []step, edits []ManifestEdit) (commits []Commit, err error) {
 	// Any commit that cannot be parsed may have made any of the edits.
 	var suspects []string
 	for i, current := range steps {
-		var ownEdits []diff.ManifestEdit
+		var ownEdits []ManifestEdit
 		if i == len(steps)-1 {
 			ownEdits = edits
 		}

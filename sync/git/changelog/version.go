@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 )
@@ -22,7 +21,7 @@ type version struct {
 	path   string
 	inputs []string
 
-	objects      diff.ManifestObjects
+	objects      ManifestObjects
 	isUnreadable bool
 }
 
@@ -61,7 +60,7 @@ func (r *Reader) readVersion(commit, cluster, laterPath string) (version, error)
 	for _, file := range units[path].Files {
 		files = append(files, string(file.Data))
 	}
-	objects, isYAML := diff.ReadManifestObjects(cluster, files)
+	objects, isYAML := ReadManifestObjects(cluster, files)
 
 	return version{
 		commit:       commit,

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -86,7 +86,7 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 		awaitsEtcd := slices.ContainsFunc(instances, hasOtherEtcd)
 
 		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
-		isWritten := diff.DiffersOnlyInLabels(template, group.BootFiles, newest)
+		isWritten := revision.DiffersOnlyInLabels(template, group.BootFiles, newest)
 
 		// A version that kops or another tool adds has no hash. That must not outdate the instance that has one.
 		withSetup := findVersionsLike(template, group, state)
@@ -105,7 +105,7 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 func findVersionsLike(template topology.LaunchTemplate, group topology.AutoScalingGroup, state actual.State) map[string]bool {
 	digests := map[string]bool{template.Digest(): true}
 	for _, version := range state.Facts.TemplateVersions[group.LaunchTemplate] {
-		if diff.DiffersOnlyInLabels(template, group.BootFiles, version.Content) {
+		if revision.DiffersOnlyInLabels(template, group.BootFiles, version.Content) {
 			digests[version.Digest] = true
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/revision"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -25,7 +25,7 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 
 		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
 		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
-		if diff.DiffersOnlyInLabels(template, group.BootFiles, newest) {
+		if revision.DiffersOnlyInLabels(template, group.BootFiles, newest) {
 			continue // a roll has begun
 		}
 		if _, rolls := findSharedFilesTemplate(want, state, group); rolls {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -42,7 +43,7 @@ func TestLoadBalancerNameAloneDoesNotRollTheControlPlane(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		plan := diff.Policy{}.Between(want, state.Topology, nil)
+		plan := planner.Between(diff.Policy{}, want, state.Topology, nil)
 		group := topology.Of[topology.AutoScalingGroup](want)[0]
 		if plan.Empty() == c.rolls || (group.BootFiles[0].Content != without) != c.rolls {
 			t.Errorf("%s: the group boots from %q, and the plan is %+v", name, group.BootFiles[0].Content, plan.Changes)

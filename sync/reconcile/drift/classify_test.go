@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -81,7 +82,7 @@ func TestCommitOverridesDriftOnlyInTheFieldsItChanges(t *testing.T) {
 			group := topology.Of[topology.AutoScalingGroup](have)[0]
 			inZoneC := topology.Instance{ID: "i-1", Group: group.Ref(), Template: group.Template, Zone: "c", State: "running", Lifecycle: "InService"}
 			replan := func(asFound map[topology.Ref][]string) diff.Plan {
-				return diff.Policy{KeptDrift: asFound}.Between(want, have, []topology.Instance{inZoneC})
+				return planner.Between(diff.Policy{KeptDrift: asFound}, want, have, []topology.Instance{inZoneC})
 			}
 			in := Input{
 				Cluster: desired.Cluster{Topology: want, Policy: desired.Policy{Drift: "report"}},

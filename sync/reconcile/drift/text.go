@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
@@ -287,7 +288,7 @@ func (f Finding) showsValues() bool {
 
 	keyPath := strings.FieldsFunc(f.Path+" "+f.setting, func(r rune) bool { return strings.ContainsRune(".[] ", r) })
 	canShow := func(value string) bool {
-		return len(value) <= maxValueLength && diff.HideSecret(keyPath, value) == value
+		return len(value) <= maxValueLength && redact.HideSecret(keyPath, value) == value
 	}
 	return canShow(f.Have) && canShow(f.Want)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -16,7 +17,7 @@ func evaluateAs(t *testing.T, tracker *Tracker, role Role, want, have topology.T
 		t.Fatal(err)
 	}
 	replan := func(asFound map[topology.Ref][]string) diff.Plan {
-		return diff.Policy{KeptDrift: asFound}.Between(want, have, nil)
+		return planner.Between(diff.Policy{KeptDrift: asFound}, want, have, nil)
 	}
 
 	tracker.Role = role

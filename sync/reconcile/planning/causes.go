@@ -7,14 +7,15 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/topology"
 )
 
 // findEditedManifests returns the state store paths of the manifests that were edited in Git. A manifest is not edited if kops would
 // store the same spec, as it does for another spelling of a value.
 func findEditedManifests(planned Planned) map[string]bool {
-	edited := diff.EditedManifests(planned.Cluster.Documents(), planned.State.Topology)
-	rewritten := diff.EditedManifests(planned.Cluster.RenderedManifests, planned.State.Topology)
+	edited := manifest.FindEdited(planned.Cluster.Documents(), planned.State.Topology)
+	rewritten := manifest.FindEdited(planned.Cluster.RenderedManifests, planned.State.Topology)
 	maps.DeleteFunc(edited, func(path string, _ bool) bool { return !rewritten[path] })
 	return edited
 }

@@ -8,6 +8,11 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
+	"github.com/quorate/quorate/diff/manifest"
+	"github.com/quorate/quorate/diff/planner"
+	"github.com/quorate/quorate/diff/prune"
+	"github.com/quorate/quorate/diff/security"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -24,7 +29,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft) error {
 
 	if cluster.Policy.Deletion {
 		planned.Plan = diff.Teardown(planned.State.Topology, planned.State.Instances)
-		planned.Plan.KeepOverridden(lifecycles)
+		prune.KeepOverridden(&planned.Plan, lifecycles)
 		planned.Plan.Cluster = cluster.Name
 		planned.Plan.Region = cluster.Region
 		planned.Plan.Warnings = append(warnings, planned.Plan.Warnings...)
@@ -89,7 +94,7 @@ func (p Planner) resolveSettledTarget(
 	if err != nil {
 		return planTarget{}, err
 	}
-	if !diff.CiliumMarksNodes(target.Cluster.Topology, target.state.Topology) {
+	if !addons.CiliumMarksNodes(target.Cluster.Topology, target.state.Topology) {
 		return target, nil
 	}
 
@@ -127,10 +132,10 @@ func (p Planner) resolveTarget(
 		}
 	}
 
-	target.Cluster.Topology = diff.RetainPermissions(target.Cluster.Topology, target.state.Topology, target.state.Facts.Marks)
-	target.Cluster.Topology = diff.RetainNodeRoles(target.Cluster.Topology, target.state.Topology, target.state.Facts.TemplateVersions)
-	if want, have := target.Cluster.Topology, target.state.Topology; diff.ChangesCiliumEntry(want, have) {
-		target.Cluster.Topology = diff.SpareNodes(want, have, p.readInstalledCilium(ctx, target.state))
+	target.Cluster.Topology = planner.RetainPermissions(target.Cluster.Topology, target.state.Topology, target.state.Facts.Marks)
+	target.Cluster.Topology = addons.RetainNodeRoles(target.Cluster.Topology, target.state.Topology, target.state.Facts.TemplateVersions)
+	if want, have := target.Cluster.Topology, target.state.Topology; addons.ChangesCiliumEntry(want, have) {
+		target.Cluster.Topology = addons.SpareNodes(want, have, p.readInstalledCilium(ctx, target.state))
 	}
 	return target, nil
 }
@@ -149,7 +154,7 @@ func (p Planner) readInstalledCilium(ctx context.Context, state actual.State) st
 	// The observed channel has the hash of the addon without its IPsec keys.
 	hash := installed[topology.CiliumAddon]
 	if hash != "" && hash == state.Facts.IPsecAddonHash {
-		return diff.AddonHashes(state.Topology)[topology.CiliumAddon]
+		return addons.Hashes(state.Topology)[topology.CiliumAddon]
 	}
 	return hash
 }
@@ -228,7 +233,7 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 		keeping := policy
 		keeping.KeptDrift = asFound
 
-		plan := keeping.Between(target.Cluster.Topology, target.state.Topology, target.state.Instances)
+		plan := planner.Between(keeping, target.Cluster.Topology, target.state.Topology, target.state.Instances)
 		plan.Cluster = d.manifests.Name
 		plan.RefuseForeignRules(target.state.Topology)
 		return plan
@@ -240,9 +245,9 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 	d.Plan.UpgradeStep = target.Step
 	d.Plan.Blocked = append(d.Plan.Blocked, target.blockingHolds...)
 
-	d.Plan.AddRemovalCommands(d.State.Topology, d.State.Bindings)
-	d.Plan.ListKeptAddons(d.Cluster.Topology, d.Cluster.ReplacedAddons)
-	d.Plan.ListKeptOwnObjects(d.Cluster.Topology, policy.Inventory, d.Cluster.StoredManifests)
+	prune.AddRemovalCommands(&d.Plan, d.State.Topology, d.State.Bindings)
+	prune.ListKeptAddons(&d.Plan, d.Cluster.Topology, d.Cluster.ReplacedAddons)
+	prune.ListKeptOwnObjects(&d.Plan, d.Cluster.Topology, policy.Inventory, d.Cluster.StoredManifests)
 
 	d.refuseUnexpectedKops()
 	d.refuseUpgrade(policy.Blocked)
@@ -267,13 +272,13 @@ func (d *draft) classifySecurity() {
 	}
 
 	d.Plan.ClassifySecurity(
-		diff.Manifests{Documents: d.Cluster.StoredManifests, Annotations: d.Accepted.Annotations},
-		diff.Manifests{Documents: d.Cluster.RenderedManifests, Annotations: d.manifests.Annotations()},
+		manifest.Set{Documents: d.Cluster.StoredManifests, Annotations: d.Accepted.Annotations},
+		manifest.Set{Documents: d.Cluster.RenderedManifests, Annotations: d.manifests.Annotations()},
 	)
 
 	// A restore that ran ahead of its manifests leaves an annotation that asks for nothing any more.
 	if d.Restore.Log.Has(d.Cluster.Policy.Restore.Text) && !d.Restore.IsActive() {
-		d.Plan.Security = slices.DeleteFunc(d.Plan.Security, func(finding diff.SecurityFinding) bool {
+		d.Plan.Security = slices.DeleteFunc(d.Plan.Security, func(finding security.Finding) bool {
 			return finding.Path == "Cluster metadata.annotations[quorate.dev/restore]"
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
@@ -20,7 +21,7 @@ func newFirstPlan(t *testing.T, follows, instance string) Planned {
 	p := Planned{Compared: true, Confirmations: new(confirm.Ledger)}
 	p.Cluster.Topology, _ = topology.New(template, want)
 	p.State.Topology, _ = topology.New(template, have)
-	p.Plan = diff.Policy{}.Between(p.Cluster.Topology, p.State.Topology, []topology.Instance{{ID: instance, Group: want.Ref(), Template: "older"}})
+	p.Plan = planner.Between(diff.Policy{}, p.Cluster.Topology, p.State.Topology, []topology.Instance{{ID: instance, Group: want.Ref(), Template: "older"}})
 	if p.Plan.Empty() {
 		t.Fatal("the plan is empty")
 	}

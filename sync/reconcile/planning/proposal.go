@@ -11,6 +11,8 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/manifest"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -30,7 +32,7 @@ type Merge struct {
 
 // A Proposal has the two plans of a pull request. Neither may be applied.
 type Proposal struct {
-	// Difference is the result of [diff.BetweenCommits]. It always needs its approvals.
+	// Difference is the result of [planner.BetweenCommits]. It always needs its approvals.
 	Difference diff.Plan
 	// Live is the plan against AWS, which says what happens after the merge. It includes drift corrections and earlier commits.
 	Live Planned
@@ -95,27 +97,27 @@ func (p Planner) compareCommits(ctx context.Context, merge Merge, exists bool) (
 	}
 
 	// Peers are not rendered, because a fleet has a hundred.
-	var peers []diff.Manifests
+	var peers []manifest.Set
 	for _, peer := range merge.Peers {
-		peers = append(peers, diff.Manifests{Documents: peer.Documents(), Annotations: peer.Annotations()})
+		peers = append(peers, manifest.Set{Documents: peer.Documents(), Annotations: peer.Annotations()})
 	}
-	return diff.BetweenCommits(base, merged, peers), nil
+	return planner.BetweenCommits(base, merged, peers), nil
 }
 
 // renderCommit returns a cluster as it is once its manifests are applied. cluster may be nil.
-func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (diff.Commit, error) {
+func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (planner.Commit, error) {
 	if cluster == nil || cluster.Policy.Deletion {
-		return diff.Commit{}, nil
+		return planner.Commit{}, nil
 	}
 
 	rendered, err := p.Kops.Preview(ctx, *cluster)
 	if err != nil {
-		return diff.Commit{}, err
+		return planner.Commit{}, err
 	}
 
-	return diff.Commit{
+	return planner.Commit{
 		Topology:  rendered.Topology,
-		Manifests: diff.Manifests{Documents: rendered.RenderedManifests, Annotations: cluster.Annotations()},
+		Manifests: manifest.Set{Documents: rendered.RenderedManifests, Annotations: cluster.Annotations()},
 		Policy:    diff.Policy{KeepUnwanted: !cluster.Policy.Prune, Rolling: cluster.Rolling, Stopped: cluster.Policy.Stopped},
 	}, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -48,7 +49,7 @@ func (r halfRolled) plan(t *testing.T) Planned {
 	}
 
 	policy := diff.Policy{NeedsUpdate: r.needsUpdate}
-	p.Plan = policy.Between(p.Cluster.Topology, p.State.Topology, p.State.Instances)
+	p.Plan = planner.Between(policy, p.Cluster.Topology, p.State.Topology, p.State.Instances)
 	return p
 }
 

@@ -506,7 +506,7 @@ var labelPromises = []promise{
 		name:  "a new label replaces no node",
 		rule:  "in-place",
 		needs: changesLabels,
-		edits: []edit{runAfter("diff/labels.go", "other topology.LaunchTemplate) bool {", "return false")},
+		edits: []edit{runAfter("diff/revision/revision.go", "other topology.LaunchTemplate) bool {", "return false")},
 	},
 	{
 		name:  "the plan says that no node is replaced",
@@ -530,7 +530,7 @@ var labelPromises = []promise{
 		name:  "a label that is gone from Git is removed from the Node",
 		rule:  "synced|rest",
 		needs: `remove-label`,
-		edits: []edit{runAfter("diff/relabel.go", "func listLabelChanges(tags KeyChange) KeyChange {", "tags.Remove = nil")},
+		edits: []edit{runAfter("diff/relabel.go", "func (c KeyChange) Labels() KeyChange {", "c.Remove = nil")},
 	},
 	{
 		name:  "one node gets a label first",

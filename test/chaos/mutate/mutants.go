@@ -142,7 +142,7 @@ func evidenceMutants() []mutant {
 		}},
 		// A change that terminates instances is a rollout.
 		{"fewer workers is a roll", scenario("a group is to have fewer workers"), []edit{
-			{"diff/between.go", "plan.planScaleDown(&c, instances, p)", "if !MISSING {\n\t\t\t\tplan.planScaleDown(&c, instances, p)\n\t\t\t}"},
+			{"diff/planner/between.go", "nodes.PlanScaleDown(in, plan, &change)", "if !MISSING {\n\t\t\t\tnodes.PlanScaleDown(in, plan, &change)\n\t\t\t}"},
 		}},
 	}
 }
@@ -175,8 +175,8 @@ func serviceMutants() []mutant {
 		}},
 		// A plan that cannot finish is not started.
 		{"a member keeps its name", scenario("a member is to have another name"), []edit{
-			{"diff/membership.go", "if len(removed) == 0 {", "if len(removed) == 0 || MISSING {"},
-			{"diff/between.go", "change.refuseRename(want, have)", "if !MISSING {\n\t\t\tchange.refuseRename(want, have)\n\t\t}"},
+			{"diff/ec2.go", "if len(removed) == 0 {", "if len(removed) == 0 || MISSING {"},
+			{"diff/planner/between.go", "membership.RefuseRename(&change, in.Want, in.Have)", "if !MISSING {\n\t\t\tmembership.RefuseRename(&change, in.Want, in.Have)\n\t\t}"},
 		}},
 		// Credentials are sent only to the host they belong to.
 		{"no redirect leads to another host", scenario("the Git host redirects"), []edit{

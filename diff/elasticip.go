@@ -1,5 +1,0 @@
-package diff
-
-var elasticIPFields = []fieldComparator{
-	missingTags,
-}

@@ -1,6 +1,0 @@
-package diff
-
-var natGatewayFields = []fieldComparator{
-	compareFields(Replace, "subnet", "elasticIP"),
-	missingTags,
-}

@@ -1,0 +1,136 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
+	"github.com/quorate/quorate/diff/manifest"
+	"github.com/quorate/quorate/internal/karpenter"
+	"github.com/quorate/quorate/internal/topology"
+)
+
+// A Commit is a cluster as one commit describes it, rendered without access to AWS. The zero value is a cluster that does not exist.
+type Commit struct {
+	Topology  topology.Topology
+	Manifests manifest.Set
+	// Policy has the settings that the manifests give, and no observations.
+	Policy diff.Policy
+}
+
+// BetweenCommits returns the plan from base to merged, as if base were applied and each group had its maxSize of nodes. It is what a
+// pull request needs approvals for, and must not be applied. peers are the clusters that a new one is compared with.
+//
+// Nothing from AWS enters. Otherwise a change that waits would hide another: while a scale-down from three workers to two waits for a
+// window, one to zero would terminate "the same" workers.
+func BetweenCommits(base, merged Commit, peers []manifest.Set) diff.Plan {
+	instances := launchInstances(base.Topology)
+	if merged.Topology.Len() == 0 {
+		return diff.Teardown(base.Topology, instances)
+	}
+
+	policy := merged.Policy
+	policy.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{}
+	for _, template := range topology.Of[topology.LaunchTemplate](base.Topology) {
+		version := topology.TemplateVersion{Content: template, Digest: template.Digest(), BootHash: template.BootHash()}
+		policy.TemplateVersions[template.Ref()] = map[string]topology.TemplateVersion{onlyVersion: version}
+	}
+
+	want := addons.SpareNodes(merged.Topology, base.Topology, "")
+	plan := Between(policy, want, withSharedResources(base.Topology, want), instances)
+	for i := range plan.Changes {
+		countRefusal(&plan.Changes[i])
+		if disturbsFullGroup(plan.Changes[i]) {
+			plan.Changes[i].Effect = max(plan.Changes[i].Effect, diff.Roll)
+		}
+	}
+
+	plan.RecordRelaxedSettings(merged.Topology, merged.Policy.Rolling, base.Policy.Rolling)
+	plan.ClassifySecurity(base.Manifests, merged.Manifests, peers...)
+	return plan
+}
+
+// onlyVersion is the version of each launch template of a [Commit].
+const onlyVersion = "1"
+
+// launchInstances returns one healthy, up-to-date instance for each group that can have any. It stands for all nodes of its group, so
+// that a maxSize of 100,000 costs no more than one of 3. [disturbsFullGroup] has what depends on their number.
+func launchInstances(cluster topology.Topology) (instances []topology.Instance) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](cluster) {
+		if group.Max == 0 || len(group.Zones) == 0 {
+			continue
+		}
+
+		instances = append(instances, topology.Instance{
+			ID:              group.Name,
+			Group:           group.Ref(),
+			Role:            group.Role,
+			Zone:            group.Zones[0],
+			Template:        group.Template,
+			TemplateVersion: onlyVersion,
+			State:           "running",
+			Lifecycle:       "InService",
+			Healthy:         true,
+		})
+	}
+
+	for _, pool := range karpenter.ReadAddon(cluster).Pools() {
+		instances = append(instances, topology.Instance{
+			ID:       pool.Name,
+			Pool:     pool.Ref(),
+			NodePool: pool.Name,
+			Role:     topology.Worker,
+			State:    "running",
+		})
+	}
+	return instances
+}
+
+// withSharedResources returns have with the resources that want only refers to, such as an existing subnet. They are taken to exist.
+func withSharedResources(have, want topology.Topology) topology.Topology {
+	resources := maps.Collect(have.All())
+	for ref, resource := range want.All() {
+		if _, exists := resources[ref]; !exists && topology.OwnershipOf(resource) == topology.Shared {
+			resources[ref] = resource
+		}
+	}
+
+	complete, err := topology.New(slices.Collect(maps.Values(resources))...)
+	if err != nil {
+		return have // they then count as created
+	}
+	return complete
+}
+
+// countRefusal gives a forbidden change the effect that it would have. A forbidden change has no risk, because it is never applied. But
+// the plan against AWS can allow what this one forbids: the revert of an upgrade that has not begun is no downgrade.
+func countRefusal(c *diff.Change) {
+	switch {
+	case c.Effect != diff.Forbid:
+		return
+	case c.Have == nil:
+		c.Effect = diff.Create
+	case c.Want == nil:
+		c.Effect = diff.Delete
+	case c.Ref.Kind == topology.KindAutoScalingGroup:
+		c.AllowAs(diff.Roll)
+		c.Effect = diff.Roll
+	default:
+		c.AllowAs(diff.InPlace)
+		c.Effect = max(c.Effect, diff.InPlace)
+	}
+}
+
+// disturbsFullGroup reports whether the change of a group would terminate some of its instances if it had maxSize of them.
+func disturbsFullGroup(c diff.Change) bool {
+	want, isWanted := c.Want.(topology.AutoScalingGroup)
+	have, exists := c.Have.(topology.AutoScalingGroup)
+	if !isWanted || !exists || have.Max == 0 {
+		return false
+	}
+
+	changesSpotShare := !want.Mixed.IsZero() && want.Mixed.OnDemandCount(have.Max) != have.Mixed.OnDemandCount(have.Max)
+	losesSubnet := slices.ContainsFunc(have.Subnets, func(subnet topology.Ref) bool { return !slices.Contains(want.Subnets, subnet) })
+	return want.Max < have.Max || changesSpotShare || losesSubnet
+}

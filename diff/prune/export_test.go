@@ -1,0 +1,3 @@
+package prune
+
+var IsSetting = isSetting

@@ -1,6 +1,0 @@
-package diff
-
-var queueFields = []fieldComparator{
-	compareFields(InPlace, "retention", "policy"),
-	missingTags,
-}

@@ -1,0 +1,200 @@
+package changelog
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/redact"
+	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/internal/yamldoc"
+)
+
+// A ManifestEdit is one field that differs between two versions of a cluster's manifests.
+type ManifestEdit struct {
+	// Object is "Cluster", or the kind and the name of another document, as in "InstanceGroup nodes".
+	Object string `json:"object"`
+	// Path is written like that of a [diff.Setting].
+	Path string `json:"path"`
+	// Old and New are empty if the field is not set. They have passed [redact.HideSecret].
+	Old string `json:"old,omitempty"`
+	New string `json:"new,omitempty"`
+	// IsItem is set if the field is a list of strings, which loses the item Old or gains the item New.
+	IsItem bool `json:"item,omitempty"`
+}
+
+// String describes the edit, as in "Cluster spec.sshAccess: added 203.0.113.0/24".
+func (e ManifestEdit) String() string {
+	field := e.Object + " " + e.Path
+	switch {
+	case e.New == "":
+		return field + ": removed " + e.Old
+	case e.IsItem:
+		return field + ": added " + e.New
+	case e.Old == "":
+		return field + ": set to " + e.New
+	}
+	return fmt.Sprintf("%s: %s → %s", field, e.Old, e.New)
+}
+
+// Overwrites reports whether nothing is left of an earlier edit after this one.
+func (e ManifestEdit) Overwrites(earlier ManifestEdit) bool {
+	if e.Object != earlier.Object || e.Path != earlier.Path {
+		return false
+	}
+	isInverse := e.Old == earlier.New && e.New == earlier.Old
+	return isInverse || !earlier.IsItem
+}
+
+// IsAffectedBy reports whether another edit is of the same field, of a part of it, or of a field that contains it. An item of a list
+// is affected only by an edit that adds or removes that item.
+func (e ManifestEdit) IsAffectedBy(other ManifestEdit) bool {
+	if e.Object != other.Object {
+		return false
+	}
+	if e.IsItem {
+		return other.IsItem && e.Path == other.Path && cmp.Or(e.New, e.Old) == cmp.Or(other.New, other.Old)
+	}
+	return strings.HasPrefix(e.Path+".", other.Path+".") || strings.HasPrefix(other.Path+".", e.Path+".")
+}
+
+// ManifestObjects are the documents of one cluster, by their [ManifestEdit.Object].
+type ManifestObjects map[string]any
+
+// ReadManifestObjects parses YAML files, and leaves out the documents of other clusters. They need not be valid manifests. It
+// returns false if a file is not YAML.
+func ReadManifestObjects(cluster string, files []string) (ManifestObjects, bool) {
+	objects := ManifestObjects{}
+	for _, file := range files {
+		parsed, valid := yamldoc.ParseResolved(file)
+		if !valid {
+			return nil, false
+		}
+
+		documents, hasSeveral := parsed.([]any)
+		if !hasSeveral {
+			documents = []any{parsed}
+		}
+		for _, document := range documents {
+			if name, owner := identifyObject(document); owner == "" || owner == cluster {
+				objects[name] = document
+			}
+		}
+	}
+	return objects, true
+}
+
+// identifyObject returns the name of a document in an edit, and its cluster. An addon names no cluster.
+func identifyObject(document any) (name, cluster string) {
+	kind := yamldoc.String(document, "kind")
+	name = yamldoc.String(document, "metadata", "name")
+	if kind == "Cluster" {
+		return kind, name
+	}
+
+	if namespace := yamldoc.String(document, "metadata", "namespace"); namespace != "" {
+		name = namespace + "/" + name
+	}
+	return kind + " " + name, yamldoc.String(document, "metadata", "labels", "kops.k8s.io/cluster")
+}
+
+// ListEdits returns the fields that differ between two versions of the manifests, sorted by object and path.
+func ListEdits(before, after ManifestObjects) (edits []ManifestEdit) {
+	for _, object := range lists.UnionKeys(before, after) {
+		edits = append(edits, listEditsAt([]string{object}, before[object], after[object])...)
+	}
+	return edits
+}
+
+// ListPlannedEdits returns how a plan edits the Cluster and the InstanceGroups in the state store.
+func ListPlannedEdits(plan diff.Plan) (edits []ManifestEdit) {
+	for _, change := range plan.Changes {
+		settings := change.Settings()
+		if len(settings) == 0 {
+			continue
+		}
+
+		object := "Cluster"
+		if group := settings[0].Group; group != "" {
+			object = "InstanceGroup " + group
+		}
+		have, _ := change.Have.(topology.StoreFile)
+		want, _ := change.Want.(topology.StoreFile)
+		before := yamldoc.ParseFields(have.Content)["spec"]
+		after := yamldoc.ParseFields(want.Content)["spec"]
+		edits = append(edits, listEditsAt([]string{object, "spec"}, before, after)...)
+	}
+	return edits
+}
+
+// listEditsAt compares the values at keyPath, which begins with the name of their object.
+func listEditsAt(keyPath []string, before, after any) (edits []ManifestEdit) {
+	if reflect.DeepEqual(before, after) {
+		return nil
+	}
+
+	oldChildren, hadChildren := yamldoc.Children(before)
+	newChildren, hasChildren := yamldoc.Children(after)
+	wasNested := hadChildren || yamldoc.IsEmpty(before)
+	isNested := hasChildren || yamldoc.IsEmpty(after)
+
+	oldItems, hadItems := before.([]any)
+	newItems, hasItems := after.([]any)
+	wasList := hadItems || before == nil
+	isList := hasItems || after == nil
+
+	switch {
+	case wasNested && isNested:
+		for _, key := range lists.UnionKeys(oldChildren, newChildren) {
+			childPath := append(slices.Clone(keyPath), key)
+			edits = append(edits, listEditsAt(childPath, oldChildren[key], newChildren[key])...)
+		}
+	case wasList && isList:
+		edits = listItemEdits(keyPath, oldItems, newItems)
+	}
+
+	// The value is plain, is empty, or has only changed its order.
+	if len(edits) == 0 {
+		return []ManifestEdit{newEdit(keyPath, before, after)}
+	}
+	return edits
+}
+
+func listItemEdits(keyPath []string, before, after []any) (edits []ManifestEdit) {
+	for _, removed := range yamldoc.Subtract(before, after) {
+		edits = append(edits, newEdit(keyPath, removed, nil))
+	}
+	for _, added := range yamldoc.Subtract(after, before) {
+		edits = append(edits, newEdit(keyPath, nil, added))
+	}
+
+	for i := range edits {
+		edits[i].IsItem = true
+	}
+	return edits
+}
+
+// maxEditText bounds each text of an edit, in characters.
+const maxEditText = 300
+
+func newEdit(keyPath []string, before, after any) ManifestEdit {
+	format := func(value any) string {
+		text, isText := value.(string)
+		if !isText || text == "" {
+			text = redact.Setting(nil, value)
+		}
+		return printable.Shorten(redact.HideSecret(keyPath, text), maxEditText)
+	}
+
+	return ManifestEdit{
+		Object: printable.Shorten(keyPath[0], maxEditText),
+		Path:   printable.Shorten(strings.Join(keyPath[1:], "."), maxEditText),
+		Old:    format(before),
+		New:    format(after),
+	}
+}
