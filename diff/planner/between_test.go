@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/planner"
 	"github.com/quorate/quorate/internal/topology"

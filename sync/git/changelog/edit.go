@@ -3,6 +3,7 @@ package changelog
 import (
 	"cmp"
 	"fmt"
+	"hash/maphash"
 	"reflect"
 	"slices"
 	"strings"
@@ -26,6 +27,37 @@ type ManifestEdit struct {
 	New string `json:"new,omitempty"`
 	// IsItem is set if the field is a list of strings, which loses the item Old or gains the item New.
 	IsItem bool `json:"item,omitempty"`
+
+	// OldHash and NewHash tell apart the values that Old and New hide or shorten, and are zero for all others. They must not be stored,
+	// so they are also zero in an edit that was read from a record.
+	OldHash, NewHash uint64 `json:"-"`
+}
+
+// hashSeed is random and stays in this process. With a known hash function, whoever saw a hash could try passwords against it.
+var hashSeed = maphash.MakeSeed()
+
+// An editValue is the old or the new value of an edit.
+type editValue struct {
+	text string
+	hash uint64
+}
+
+func (e ManifestEdit) oldValue() editValue { return editValue{text: e.Old, hash: e.OldHash} }
+func (e ManifestEdit) newValue() editValue { return editValue{text: e.New, hash: e.NewHash} }
+
+func (v editValue) isAbridged() bool {
+	return v.text == redact.Hidden || strings.HasSuffix(v.text, "…")
+}
+
+// isKnown is false for an abridged value that was read from a record.
+func (v editValue) isKnown() bool { return !v.isAbridged() || v.hash != 0 }
+
+// mayEqual reports whether two values are equal, or look alike and cannot be compared.
+func (v editValue) mayEqual(other editValue) bool {
+	if v.isKnown() && other.isKnown() {
+		return v == other
+	}
+	return v.text == other.text
 }
 
 // String describes the edit, as in "Cluster spec.sshAccess: added 203.0.113.0/24".
@@ -42,23 +74,28 @@ func (e ManifestEdit) String() string {
 	return fmt.Sprintf("%s: %s → %s", field, e.Old, e.New)
 }
 
-// Overwrites reports whether nothing is left of an earlier edit after this one.
+// Overwrites reports whether nothing is left of an earlier edit after this one. It is false if that is unknown: "removed (not shown)"
+// after a stored "added (not shown)" may be about another item, and the earlier commit would then wrongly count as reverted.
 func (e ManifestEdit) Overwrites(earlier ManifestEdit) bool {
 	if e.Object != earlier.Object || e.Path != earlier.Path {
 		return false
 	}
-	isInverse := e.Old == earlier.New && e.New == earlier.Old
-	return isInverse || !earlier.IsItem
+
+	isInverse := e.oldValue() == earlier.newValue() && e.newValue() == earlier.oldValue()
+	return !earlier.IsItem || (isInverse && earlier.item().isKnown())
 }
 
+// item returns the item that the edit of a list adds or removes.
+func (e ManifestEdit) item() editValue { return cmp.Or(e.newValue(), e.oldValue()) }
+
 // IsAffectedBy reports whether another edit is of the same field, of a part of it, or of a field that contains it. An item of a list
-// is affected only by an edit that adds or removes that item.
+// is affected only by an edit that may add or remove that item.
 func (e ManifestEdit) IsAffectedBy(other ManifestEdit) bool {
 	if e.Object != other.Object {
 		return false
 	}
 	if e.IsItem {
-		return other.IsItem && e.Path == other.Path && cmp.Or(e.New, e.Old) == cmp.Or(other.New, other.Old)
+		return other.IsItem && e.Path == other.Path && e.item().mayEqual(other.item())
 	}
 	return strings.HasPrefix(e.Path+".", other.Path+".") || strings.HasPrefix(other.Path+".", e.Path+".")
 }
@@ -183,18 +220,28 @@ func listItemEdits(keyPath []string, before, after []any) (edits []ManifestEdit)
 const maxEditText = 300
 
 func newEdit(keyPath []string, before, after any) ManifestEdit {
-	format := func(value any) string {
-		text, isText := value.(string)
-		if !isText || text == "" {
-			text = redact.Setting(nil, value)
-		}
-		return printable.Shorten(redact.HideSecret(keyPath, text), maxEditText)
-	}
+	from := newEditValue(keyPath, before)
+	to := newEditValue(keyPath, after)
 
 	return ManifestEdit{
-		Object: printable.Shorten(keyPath[0], maxEditText),
-		Path:   printable.Shorten(strings.Join(keyPath[1:], "."), maxEditText),
-		Old:    format(before),
-		New:    format(after),
+		Object:  printable.Shorten(keyPath[0], maxEditText),
+		Path:    printable.Shorten(strings.Join(keyPath[1:], "."), maxEditText),
+		Old:     from.text,
+		New:     to.text,
+		OldHash: from.hash,
+		NewHash: to.hash,
 	}
+}
+
+func newEditValue(keyPath []string, value any) editValue {
+	text, isText := value.(string)
+	if !isText || text == "" {
+		text = redact.Setting(nil, value)
+	}
+
+	shown := editValue{text: printable.Shorten(redact.HideSecret(keyPath, text), maxEditText)}
+	if shown.isAbridged() {
+		shown.hash = maphash.String(hashSeed, fmt.Sprint(value))
+	}
+	return shown
 }

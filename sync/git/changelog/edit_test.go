@@ -1,6 +1,8 @@
 package changelog
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -91,5 +93,81 @@ func TestListEdits(t *testing.T) {
 func TestAnAliasOfItsOwnAncestorIsNotRead(t *testing.T) {
 	if _, isYAML := ReadManifestObjects("a.example.com", []string{"spec: &all [*all, *all]"}); isYAML {
 		t.Error("ReadManifestObjects() accepts the file")
+	}
+}
+
+// findOnlyEdit returns the one edit between two versions of the fields in the spec of a Cluster.
+func findOnlyEdit(t *testing.T, before, after string) ManifestEdit {
+	t.Helper()
+	const cluster = "kind: Cluster\nmetadata: {name: a.example.com}\n"
+
+	old, _ := ReadManifestObjects("a.example.com", []string{cluster + "spec: {" + before + "}"})
+	edited, _ := ReadManifestObjects("a.example.com", []string{cluster + "spec: {" + after + "}"})
+	edits := ListEdits(old, edited)
+	if len(edits) != 1 {
+		t.Fatalf("ListEdits() = %v, want one edit", edits)
+	}
+	return edits[0]
+}
+
+func TestItemsThatAreShownAlikeAreToldApart(t *testing.T) {
+	long := strings.Repeat("x", maxEditText)
+
+	for _, tt := range []struct{ name, field, a, b string }{
+		{name: "hidden", field: "args", a: "hunter2", b: "swordfish"},
+		{name: "shortened", field: "zones", a: long + "a", b: long + "b"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			list := func(items ...string) string { return tt.field + ": [" + strings.Join(items, ", ") + "]" }
+			addsA := findOnlyEdit(t, list(tt.b), list(tt.a, tt.b))
+			addsB := findOnlyEdit(t, list(tt.a), list(tt.a, tt.b))
+			removesA := findOnlyEdit(t, list(tt.a, tt.b), list(tt.b))
+			removesB := findOnlyEdit(t, list(tt.a, tt.b), list(tt.a))
+
+			if removesB.Overwrites(addsA) {
+				t.Error("removing one item overwrites the addition of another")
+			}
+			if !removesA.Overwrites(addsA) {
+				t.Error("removing an item does not overwrite its addition")
+			}
+			if addsA.IsAffectedBy(addsB) {
+				t.Error("an item is affected by the addition of another")
+			}
+			if !addsA.IsAffectedBy(removesA) {
+				t.Error("an item is not affected by its removal")
+			}
+		})
+	}
+}
+
+func TestAStoredEditHasNothingOfASecret(t *testing.T) {
+	adds := findOnlyEdit(t, "args: [a]", "args: [a, hunter2]")
+	removes := findOnlyEdit(t, "args: [a, hunter2]", "args: [a]")
+
+	text, err := json.Marshal(adds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := `{"object":"Cluster","path":"spec.args","new":"(not shown)","item":true}`; string(text) != want {
+		t.Fatalf("the edit is stored as %s, want %s", text, want)
+	}
+
+	var stored ManifestEdit
+	if err := json.Unmarshal(text, &stored); err != nil {
+		t.Fatal(err)
+	}
+	if removes.Overwrites(stored) {
+		t.Error("an edit counts as reverted, although its item is unknown")
+	}
+	if !explains([]Commit{{Fields: []Field{{ManifestEdit: stored}}}}, adds) {
+		t.Error("a stored edit does not explain itself")
+	}
+}
+
+func TestAnotherSecretIsAGap(t *testing.T) {
+	listed := findOnlyEdit(t, "token: a", "token: hunter2")
+	actual := findOnlyEdit(t, "token: a", "token: swordfish")
+	if explains([]Commit{{Fields: []Field{{ManifestEdit: listed}}}}, actual) {
+		t.Error("a commit that sets one secret explains another")
 	}
 }

@@ -50,7 +50,7 @@ func explains(commits []Commit, actual ManifestEdit) bool {
 
 			// A list or a map can be edited in parts, whose values are not comparable with that of the whole.
 			isComparable := listed.Path == actual.Path && listed.IsItem == actual.IsItem
-			return !isComparable || listed.New == actual.New
+			return !isComparable || listed.newValue().mayEqual(actual.newValue())
 		}
 	}
 	return false
