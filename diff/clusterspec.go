@@ -99,8 +99,8 @@ const issuerSetting = "spec.kubeAPIServer.serviceAccountIssuer"
 // servers already accept the new issuer as an additional one, and will keep accepting the old one. It reads the specs, because a
 // [FieldChange] may hide the values.
 func isSafeIssuerSwap(want, have string) bool {
-	newServer := yamldoc.Value(yamldoc.ParseFields(want), "spec", "kubeAPIServer")
-	oldServer := yamldoc.Value(yamldoc.ParseFields(have), "spec", "kubeAPIServer")
+	newServer := yamldoc.Value(yamldoc.ParseMap(want), "spec", "kubeAPIServer")
+	oldServer := yamldoc.Value(yamldoc.ParseMap(have), "spec", "kubeAPIServer")
 	return acceptsTokensOf(oldServer, newServer) && acceptsTokensOf(newServer, oldServer)
 }
 
@@ -162,7 +162,7 @@ func networkPluginChange(want, have string) []FieldChange {
 
 // NetworkPlugin returns the name of the network plugin in a completed cluster spec, or "" if that is missing or damaged.
 func NetworkPlugin(completedSpec string) string {
-	plugins, _ := yamldoc.Value(yamldoc.ParseFields(completedSpec), "spec", "networking").(map[string]any)
+	plugins, _ := yamldoc.Value(yamldoc.ParseMap(completedSpec), "spec", "networking").(map[string]any)
 	return strings.Join(slices.Sorted(maps.Keys(plugins)), " and ")
 }
 
@@ -236,7 +236,7 @@ func (c Change) listEncryptionKeys() (want, have []string) {
 // readEncryptionKeys returns one text for each key with which the API servers can decrypt. A configuration that cannot be read
 // counts as one key. The texts are only for comparison, and may be secret.
 func readEncryptionKeys(completedSpec string) []string {
-	spec := yamldoc.Value(yamldoc.ParseFields(completedSpec), "spec")
+	spec := yamldoc.Value(yamldoc.ParseMap(completedSpec), "spec")
 	if yamldoc.String(spec, "encryptionConfig") == "true" { // nodeup then overrides encryptionProviderConfig
 		return []string{topology.EncryptionConfig}
 	}
@@ -254,7 +254,7 @@ func readEncryptionKeys(completedSpec string) []string {
 		}
 	}
 
-	rules, isReadable := yamldoc.Value(yamldoc.ParseFields(content), "resources").([]any)
+	rules, isReadable := yamldoc.Value(yamldoc.ParseMap(content), "resources").([]any)
 	if !isReadable {
 		return []string{cmp.Or(content, path)}
 	}

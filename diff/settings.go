@@ -47,8 +47,8 @@ func (c Change) Settings() []Setting {
 		group = ""
 	}
 
-	wantSpec := yamldoc.ParseFields(want.Content)["spec"]
-	haveSpec := yamldoc.ParseFields(have.Content)["spec"]
+	wantSpec := yamldoc.ParseMap(want.Content)["spec"]
+	haveSpec := yamldoc.ParseMap(have.Content)["spec"]
 	return compareSettings(group, []string{"spec"}, wantSpec, haveSpec)
 }
 

@@ -169,14 +169,14 @@ func appendEdits(text []byte, path []string, before, after any) []byte {
 func FindEdited(documents []string, have topology.Topology) map[string]bool {
 	edited := map[string]bool{}
 	for _, text := range documents {
-		document := yamldoc.ParseFields(text)
+		document := yamldoc.ParseMap(text)
 		path := storePathOf(document)
 		if path == "" {
 			continue
 		}
 
 		stored, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: path}.Ref())
-		if !yamldoc.EqualAsText(document["spec"], yamldoc.ParseFields(stored.Content)["spec"]) {
+		if !yamldoc.EqualAsText(document["spec"], yamldoc.ParseMap(stored.Content)["spec"]) {
 			edited[path] = true
 		}
 	}

@@ -133,7 +133,7 @@ var importRules = map[string]importRule{
 		"it judges manifests and rules, and does not depend on plans",
 	},
 	"diff/render": {
-		[]string{"internal/condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "internal/topology"},
+		[]string{"internal/condition", "diff", "diff/security", "internal/confirm", "internal/prices", "internal/printable", "internal/topology"},
 		"it formats a plan, and must not be able to change or apply one",
 	},
 

@@ -14,8 +14,8 @@ import (
 // yields that document. A file with several yields a slice of them.
 func Parse(text string) (document any, valid bool) { return parseWith(text, decodeNode) }
 
-// ParseFields returns the top-level fields of a single YAML document, or nil.
-func ParseFields(text string) map[string]any {
+// ParseMap returns the top-level fields of a single YAML document, or nil.
+func ParseMap(text string) map[string]any {
 	document, _ := Parse(text)
 	fields, _ := document.(map[string]any)
 	return fields

@@ -162,8 +162,8 @@ func ListPlannedEdits(plan diff.Plan) (edits []ManifestEdit) {
 		}
 		have, _ := change.Have.(topology.StoreFile)
 		want, _ := change.Want.(topology.StoreFile)
-		before := yamldoc.ParseFields(have.Content)["spec"]
-		after := yamldoc.ParseFields(want.Content)["spec"]
+		before := yamldoc.ParseMap(have.Content)["spec"]
+		after := yamldoc.ParseMap(want.Content)["spec"]
 		edits = append(edits, listEditsAt([]string{object, "spec"}, before, after)...)
 	}
 	return edits
