@@ -28,31 +28,31 @@ var importRules = map[string]importRule{
 	// Render: from manifests to the desired state.
 	"desired": {
 		[]string{
-			"internal/condition", "internal/instancetype", "internal/kopsbin", "desired/kopsspec", "desired/rendering", "internal/confirm",
-			"internal/printable", "internal/topology",
+			"desired/kopsspec", "desired/rendering", "internal/condition", "internal/confirm", "internal/instancetype",
+			"internal/kopsbin", "internal/printable", "internal/topology",
 		},
 		pureStageReason,
 	},
 	"desired/channel":       {[]string{"internal/netutil"}, "it reads kops's channel, and does not depend on manifests"},
 	"internal/instancetype": {nil, "it holds only AWS's data about instance types"},
-	"internal/kopsbin":      {[]string{"internal/netutil", "internal/sandbox", "internal/watchdog"}, "it finds and runs kops, and does not depend on manifests"},
+	"internal/kopsbin": {
+		[]string{"internal/netutil", "internal/sandbox", "internal/watchdog"},
+		"it finds and runs kops, and does not depend on manifests",
+	},
 	"desired/kopsfields": {
-		[]string{"internal/kopsbin", "desired/kopsspec", "internal/durable"},
+		[]string{"desired/kopsspec", "internal/durable", "internal/kopsbin"},
 		"it asks kops for field names and types, and never sees the values of a manifest",
 	},
-	"desired/kopsspec": {
-		[]string{"internal/printable"},
-		"it defines the manifest format, independently of how Quorate uses it",
-	},
+	"desired/kopsspec": {[]string{"internal/printable"}, "it defines the manifest format, independently of how Quorate uses it"},
 	"desired/rendering": {
 		[]string{
-			"desired/channel", "internal/instancetype", "internal/kopsbin", "desired/kopsspec", "desired/terraform", "internal/netutil",
+			"desired/channel", "desired/kopsspec", "desired/terraform", "internal/instancetype", "internal/kopsbin", "internal/netutil",
 			"internal/topology",
 		},
 		"it runs kops on a request, and does not depend on Git or AWS",
 	},
 	"desired/templates": {
-		[]string{"internal/kopsbin", "desired/kopsspec", "internal/durable"},
+		[]string{"desired/kopsspec", "internal/durable", "internal/kopsbin"},
 		"it runs kops to expand files, wherever they come from",
 	},
 	"desired/terraform": {[]string{"internal/topology"}, "it only converts text to topology values"},
@@ -60,20 +60,23 @@ var importRules = map[string]importRule{
 	// Observe: read the actual state.
 	"actual": {
 		[]string{
-			"internal/condition", "internal/instancetype", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable",
-			"internal/topology", "internal/groupstatus",
+			"internal/awscall", "internal/condition", "internal/etcdstatus", "internal/groupstatus", "internal/instancetype",
+			"internal/kube", "internal/printable", "internal/topology",
 		},
 		"stages do not import each other, so that each can be read, tested and replaced on its own",
 	},
 	"actual/discovery": {
 		[]string{
-			"actual", "internal/condition", "internal/instancetype", "internal/awsapi", "internal/awscall", "internal/durable",
-			"internal/format", "internal/kopsstore", "internal/printable", "internal/topology", "internal/groupstatus",
+			"actual", "internal/awsapi", "internal/awscall", "internal/condition", "internal/durable", "internal/format",
+			"internal/groupstatus", "internal/instancetype", "internal/kopsstore", "internal/printable", "internal/topology",
 		},
 		"it only reads AWS, and does not depend on plans",
 	},
 	"actual/health": {
-		[]string{"actual", "internal/condition", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable", "internal/topology"},
+		[]string{
+			"actual", "internal/awscall", "internal/condition", "internal/etcdstatus", "internal/kube", "internal/printable",
+			"internal/topology",
+		},
 		pureStageReason,
 	},
 	"actual/history": {
@@ -82,9 +85,61 @@ var importRules = map[string]importRule{
 	},
 
 	// Compare: compute and format the plan.
-	"diff": {[]string{"internal/condition", "internal/karpenter", "internal/printable", "internal/topology", "internal/groupstatus"}, pureStageReason},
+	"diff": {
+		[]string{
+			"diff/addons", "diff/manifest", "diff/revision", "diff/security", "internal/cidr", "internal/condition",
+			"internal/iampolicy", "internal/karpenter", "internal/lists", "internal/printable", "internal/redact", "internal/topology",
+			"internal/yamldoc",
+		},
+		pureStageReason,
+	},
+	"diff/addons": {
+		[]string{"diff/manifest", "internal/topology", "internal/yamldoc"},
+		"it edits what kops has rendered, and does not depend on plans",
+	},
+	"diff/manifest": {
+		[]string{"internal/lists", "internal/topology", "internal/yamldoc"},
+		"it decodes manifests, and does not depend on plans",
+	},
+	"diff/membership": {
+		[]string{"diff", "internal/condition", "internal/lists", "internal/printable", "internal/topology"},
+		pureStageReason,
+	},
+	"diff/nodes": {
+		[]string{"diff", "diff/revision", "internal/condition", "internal/karpenter", "internal/printable", "internal/topology"},
+		pureStageReason,
+	},
+	"diff/planner": {
+		[]string{
+			"diff", "diff/addons", "diff/manifest", "diff/membership", "diff/nodes", "diff/prune", "internal/condition",
+			"internal/groupstatus", "internal/iampolicy", "internal/karpenter", "internal/lists", "internal/printable",
+			"internal/topology",
+		},
+		pureStageReason,
+	},
+	"diff/prune": {
+		[]string{
+			"diff", "diff/addons", "diff/manifest", "diff/security", "internal/condition", "internal/lists", "internal/printable",
+			"internal/redact", "internal/topology", "internal/yamldoc",
+		},
+		pureStageReason,
+	},
+	"diff/revision": {
+		[]string{"internal/lists", "internal/topology"},
+		"it compares launch templates, and does not depend on plans",
+	},
+	"diff/security": {
+		[]string{
+			"diff/manifest", "internal/cidr", "internal/iampolicy", "internal/lists", "internal/printable", "internal/redact",
+			"internal/topology", "internal/yamldoc",
+		},
+		"it judges manifests and rules, and does not depend on plans",
+	},
 	"diff/render": {
-		[]string{"internal/condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "internal/topology"},
+		[]string{
+			"diff", "diff/security", "internal/condition", "internal/confirm", "internal/prices", "internal/printable",
+			"internal/topology",
+		},
 		"it formats a plan, and must not be able to change or apply one",
 	},
 
@@ -93,36 +148,39 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/backstop",
 			"apply/creation", "apply/disruption", "apply/etcd", "apply/input", "apply/node", "apply/order", "apply/pace", "apply/quorum",
-			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "internal/condition", "diff",
-			"internal/awsapi", "internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample",
-			"internal/netutil", "internal/printable", "internal/topology", "internal/groupstatus",
+			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "diff", "diff/addons",
+			"diff/membership", "internal/awsapi", "internal/awscall", "internal/condition", "internal/etcdclient", "internal/etcdstatus",
+			"internal/groupstatus", "internal/keysample", "internal/netutil", "internal/printable", "internal/topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
-	"apply/action":    {[]string{"actual", "apply/order", "internal/condition", "diff", "internal/topology"}, "it defines plain values"},
+	"apply/action": {
+		[]string{"actual", "apply/order", "diff", "internal/condition", "internal/topology"},
+		"it defines plain values",
+	},
 	"apply/admission": {[]string{"internal/condition"}, "it is one table"},
 	"apply/availability": {
 		[]string{
-			"actual", "apply/disruption", "apply/input", "internal/condition", "diff", "internal/awscall", "internal/kube", "internal/netutil",
-			"internal/topology",
+			"actual", "apply/disruption", "apply/input", "diff", "internal/awscall", "internal/condition", "internal/kube",
+			"internal/netutil", "internal/topology",
 		},
 		"it keeps workers in service, and must hold even if the status, the pace and the halts are wrong",
 	},
 	"apply/backstop": {
 		[]string{
-			"apply/action", "apply/availability", "apply/creation", "apply/input", "apply/order", "internal/condition", "diff",
-			"internal/confirm", "internal/printable", "internal/topology", "internal/groupstatus",
+			"apply/action", "apply/availability", "apply/creation", "apply/input", "apply/order", "diff", "diff/addons", "diff/revision",
+			"internal/condition", "internal/confirm", "internal/groupstatus", "internal/printable", "internal/topology",
 		},
 		pureStageReason,
 	},
 	"apply/creation": {[]string{"internal/condition", "internal/topology"}, pureStageReason},
 	"apply/disruption": {
-		[]string{"internal/condition", "diff", "internal/awscall", "internal/topology"},
+		[]string{"diff", "internal/awscall", "internal/condition", "internal/topology"},
 		"it classifies changes and issues permits; its callers run the checks that justify a permit",
 	},
 	"apply/etcd": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/quorum", "internal/condition", "diff",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/quorum", "diff", "internal/condition",
 			"internal/etcdstatus", "internal/printable", "internal/topology",
 		},
 		operationReason,
@@ -130,24 +188,28 @@ var importRules = map[string]importRule{
 	"apply/eviction": {[]string{"actual/health", "internal/kube", "internal/topology"}, pureStageReason},
 	"apply/input": {
 		[]string{
-			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "internal/condition", "diff",
-			"internal/confirm", "internal/topology", "internal/groupstatus",
+			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "diff", "diff/nodes",
+			"diff/revision", "internal/condition", "internal/confirm", "internal/groupstatus", "internal/topology",
 		},
 		"it defines plain values, and which template a group launches",
 	},
 	"apply/node": {
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption",
-			"apply/input", "apply/quorum", "apply/resource", "internal/condition", "diff", "internal/awsapi", "internal/awscall",
-			"internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "internal/topology", "internal/groupstatus",
+			"apply/input", "apply/quorum", "apply/resource", "diff", "internal/awsapi", "internal/awscall", "internal/condition",
+			"internal/etcdstatus", "internal/groupstatus", "internal/kube", "internal/kubeclient", "internal/printable",
+			"internal/topology",
 		},
 		"it removes nodes for all operations, and does not decide which ones go",
 	},
-	"apply/order": {[]string{"actual/health", "apply/disruption", "diff", "internal/printable", "internal/topology"}, pureStageReason},
-	"apply/pace":  {[]string{"internal/condition", "internal/printable", "internal/topology"}, pureStageReason},
+	"apply/order": {
+		[]string{"actual/health", "apply/disruption", "diff", "internal/printable", "internal/topology"},
+		pureStageReason,
+	},
+	"apply/pace": {[]string{"internal/condition", "internal/printable", "internal/topology"}, pureStageReason},
 	"apply/preflight": {
 		[]string{
-			"actual", "internal/condition", "internal/instancetype", "internal/awsapi", "internal/awscall", "internal/launchtemplate",
+			"actual", "internal/awsapi", "internal/awscall", "internal/condition", "internal/instancetype", "internal/launchtemplate",
 			"internal/printable", "internal/topology",
 		},
 		"it checks topology values against AWS before anything is applied, and must not be able to apply them",
@@ -158,21 +220,22 @@ var importRules = map[string]importRule{
 	},
 	"apply/repair": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/input", "apply/quorum", "internal/condition", "internal/printable", "internal/topology",
-			"internal/groupstatus",
+			"actual", "actual/health", "apply/action", "apply/input", "apply/quorum", "internal/condition", "internal/groupstatus",
+			"internal/printable", "internal/topology",
 		},
 		operationReason,
 	},
 	"apply/resource": {
 		[]string{
-			"actual", "actual/discovery", "apply/creation", "apply/order", "internal/condition", "diff", "internal/awsapi", "internal/awscall",
-			"internal/format", "internal/kopskeys", "internal/kopsstore", "internal/launchtemplate", "internal/printable", "internal/topology",
+			"actual", "actual/discovery", "apply/creation", "apply/order", "diff", "internal/awsapi", "internal/awscall",
+			"internal/condition", "internal/format", "internal/kopskeys", "internal/kopsstore", "internal/launchtemplate",
+			"internal/printable", "internal/topology",
 		},
 		"it makes AWS calls, and no decisions; it needs internal/kopskeys to publish the public part of keysets",
 	},
 	"apply/restore": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "internal/condition", "diff",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "diff", "internal/condition",
 			"internal/confirm", "internal/etcdstatus", "internal/keysample", "internal/printable", "internal/topology",
 		},
 		operationReason,
@@ -180,44 +243,47 @@ var importRules = map[string]importRule{
 	"apply/rollout": {
 		[]string{
 			"actual", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption", "apply/eviction",
-			"apply/input", "apply/order", "apply/pace", "apply/quorum", "internal/condition", "diff", "internal/awscall", "internal/confirm",
-			"internal/karpenter", "internal/kube", "internal/printable", "internal/topology", "internal/groupstatus",
+			"apply/input", "apply/order", "apply/pace", "apply/quorum", "diff", "diff/addons", "diff/revision", "internal/awscall",
+			"internal/condition", "internal/confirm", "internal/groupstatus", "internal/karpenter", "internal/kube",
+			"internal/printable", "internal/topology",
 		},
 		operationReason,
 	},
 	"apply/stop": {
-		[]string{"actual", "actual/health", "apply/action", "apply/input", "internal/condition", "diff", "internal/topology"},
+		[]string{"actual", "actual/health", "apply/action", "apply/input", "diff", "internal/condition", "internal/topology"},
 		operationReason,
 	},
-	"apply/teardown": {[]string{"apply/action", "apply/order", "internal/condition", "diff", "internal/printable", "internal/topology"}, operationReason},
+	"apply/teardown": {
+		[]string{"apply/action", "apply/order", "diff", "internal/condition", "internal/printable", "internal/topology"},
+		operationReason,
+	},
 
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "apply/input", "internal/condition", "desired", "internal/kopsbin", "diff/render",
-			"internal/awsapi", "internal/awscall", "internal/batch", "internal/durable", "internal/prices", "internal/printable",
-			"internal/watchdog", "sync/...",
+			"actual/health", "apply", "apply/input", "desired", "diff/render", "internal/awsapi", "internal/awscall", "internal/batch",
+			"internal/condition", "internal/durable", "internal/kopsbin", "internal/prices", "internal/printable", "internal/watchdog",
+			"sync/...",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
 	"sync/access": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "internal/condition",
-			"desired", "desired/channel", "internal/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
-			"desired/templates", "internal/awsapi", "internal/awscall", "internal/durable", "internal/etcdbackup",
-			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kopskeys", "internal/kopsstore",
-			"internal/kubeclient", "internal/netutil", "internal/printable", "sync/backups", "sync/leader", "sync/queue",
-			"sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease",
-			"sync/reconcile/planning", "sync/reconcile/records", "sync/rules", "sync/state", "sync/status", "sync/bundle",
-			"sync/view/findings", "internal/topology",
+			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "desired",
+			"desired/channel", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/awsapi",
+			"internal/awscall", "internal/condition", "internal/durable", "internal/etcdbackup", "internal/etcdclient",
+			"internal/etcdstatus", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore",
+			"internal/kubeclient", "internal/netutil", "internal/printable", "internal/topology", "sync/backups", "sync/bundle",
+			"sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity",
+			"sync/reconcile/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules", "sync/state", "sync/status",
+			"sync/view/findings",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "internal/condition", "internal/awscall", "internal/durable", "internal/format", "internal/kopsstore",
-			"internal/netutil", "internal/watchdog", "sync/reconcile/lease", "sync/state", "internal/topology", "desired",
-			"internal/printable",
+			"apply", "desired", "internal/awscall", "internal/condition", "internal/durable", "internal/format", "internal/kopsstore",
+			"internal/netutil", "internal/printable", "internal/topology", "internal/watchdog", "sync/reconcile/lease", "sync/state",
 		},
 		"it elects a leader and takes its leases, without knowing what the leader does with them",
 	},
@@ -248,83 +314,87 @@ var importRules = map[string]importRule{
 	"sync/reconcile": {
 		[]string{
 			"actual", "actual/health", "apply", "apply/action", "apply/backstop", "apply/creation", "apply/etcd", "apply/eviction",
-			"apply/input", "apply/order", "apply/restore", "apply/rollout", "internal/condition", "desired", "diff", "diff/render",
-			"internal/awsapi", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
-			"internal/printable", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift", "sync/reconcile/identity",
-			"sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning", "sync/reconcile/records",
-			"sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "internal/topology",
+			"apply/input", "apply/order", "apply/restore", "apply/rollout", "desired", "diff", "diff/render", "diff/revision",
+			"internal/awsapi", "internal/condition", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
+			"internal/printable", "internal/topology", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
+			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
+			"sync/reconcile/records", "sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
 	"sync/backups": {
 		[]string{
-			"internal/condition", "desired", "internal/awscall", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
-			"sync/state", "internal/watchdog", "sync/hosts/commitstatus",
+			"desired", "internal/awscall", "internal/condition", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
+			"internal/watchdog", "sync/hosts/commitstatus", "sync/state",
 		},
 		"it lists and verifies backups, and makes no decisions about plans",
 	},
 	"sync/reconcile/bootfiles": {
 		[]string{
-			"actual", "actual/discovery", "desired", "internal/kopsbin", "desired/kopsfields", "desired/rendering", "diff",
-			"internal/awsapi", "internal/karpenter", "internal/kopskeys", "internal/kopsstore", "internal/topology",
+			"actual", "actual/discovery", "desired", "desired/kopsfields", "desired/rendering", "diff/revision", "internal/awsapi",
+			"internal/karpenter", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/topology",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
 	},
 	"sync/reconcile/drift": {
 		[]string{
-			"apply/backstop", "internal/condition", "desired", "diff", "internal/confirm", "internal/durable", "internal/printable",
-			"sync/hosts/commitstatus", "sync/state", "internal/topology", "internal/groupstatus",
+			"apply/backstop", "desired", "diff", "internal/condition", "internal/confirm", "internal/durable", "internal/groupstatus",
+			"internal/printable", "internal/redact", "internal/topology", "sync/hosts/commitstatus", "sync/state",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",
 	},
 	"sync/reconcile/identity": {
 		[]string{
-			"actual", "actual/discovery", "apply/creation", "internal/condition", "desired", "internal/awsapi", "internal/awscall",
-			"internal/confirm", "internal/kopsstore", "sync/state", "internal/topology",
+			"actual", "actual/discovery", "apply/creation", "desired", "internal/awsapi", "internal/awscall", "internal/condition",
+			"internal/confirm", "internal/kopsstore", "internal/topology", "sync/state",
 		},
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
-	"sync/reconcile/lease": {[]string{"internal/format", "internal/watchdog"}, "it decides who may change a cluster, independently of the change and of where the lease is stored"},
+	"sync/reconcile/lease": {
+		[]string{"internal/format", "internal/watchdog"},
+		"it decides who may change a cluster, independently of the change and of where the lease is stored",
+	},
 	"sync/reconcile/pinning": {
-		[]string{"actual", "internal/condition", "desired", "diff", "internal/printable", "internal/topology"},
+		[]string{"actual", "desired", "diff", "internal/condition", "internal/printable", "internal/topology"},
 		"it chooses AMIs from an observation, and does not call AWS",
 	},
 	"sync/reconcile/planning": {
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/disruption", "apply/input", "apply/order", "apply/preflight",
-			"apply/quorum", "apply/restore", "apply/rollout", "internal/condition", "desired", "desired/channel", "internal/kopsbin",
-			"desired/rendering", "diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/confirm", "internal/durable",
-			"internal/etcdbackup", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/prices",
-			"internal/printable", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift",
+			"apply/quorum", "apply/restore", "apply/rollout", "desired", "desired/channel", "desired/rendering", "diff", "diff/addons",
+			"diff/manifest", "diff/planner", "diff/prune", "diff/render", "diff/security", "internal/awsapi", "internal/awscall",
+			"internal/condition", "internal/confirm", "internal/durable", "internal/etcdbackup", "internal/groupstatus",
+			"internal/kopsbin", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/prices", "internal/printable",
+			"internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records", "sync/reconcile/restoring",
-			"sync/reconcile/upgradepath", "internal/topology", "internal/groupstatus",
+			"sync/reconcile/upgradepath",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
 	"sync/reconcile/records": {
 		[]string{
-			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "sync/reconcile/identity",
-			"sync/state", "internal/groupstatus", "internal/confirm", "sync/status",
+			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "internal/confirm",
+			"internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
 		},
 		"it stores records, and makes no decisions",
 	},
 	"sync/reconcile/restoring": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/preflight", "apply/restore", "internal/condition", "desired", "diff",
-			"internal/confirm", "internal/etcdbackup", "sync/reconcile/identity", "sync/reconcile/records", "internal/topology",
+			"actual", "actual/health", "apply", "apply/preflight", "apply/restore", "desired", "diff", "internal/condition",
+			"internal/confirm", "internal/etcdbackup", "internal/topology", "sync/reconcile/identity", "sync/reconcile/records",
 		},
 		"it reads and stores what the rules in apply/restore need, and changes no AWS resource",
 	},
 	"sync/reconcile/upgradepath": {
-		[]string{"actual", "internal/condition", "desired", "desired/channel", "diff", "sync/reconcile/bootfiles", "internal/topology"},
+		[]string{"actual", "desired", "desired/channel", "diff", "internal/condition", "internal/topology", "sync/reconcile/bootfiles"},
 		"it chooses Kubernetes versions from an observation, and does not plan or apply",
 	},
 	"sync/review": {
 		[]string{
-			"apply", "internal/condition", "desired", "internal/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
-			"internal/confirm", "internal/printable", "internal/watchdog", "sync/rules", "sync/git/changelog", "sync/git/gitrepo",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/state",
-			"sync/status", "sync/rollouts", "sync/view/statustext", "internal/topology",
+			"apply", "desired", "desired/kopsspec", "desired/templates", "diff", "diff/manifest", "diff/render", "internal/condition",
+			"internal/confirm", "internal/kopsbin", "internal/printable", "internal/topology", "internal/watchdog", "sync/git/changelog",
+			"sync/git/gitrepo", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile",
+			"sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/state", "sync/status", "sync/view/statustext",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},
@@ -342,19 +412,22 @@ var importRules = map[string]importRule{
 	},
 	"sync/status": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/action", "apply/etcd", "apply/quorum", "internal/condition", "desired", "diff", "diff/render",
-			"internal/karpenter", "internal/printable", "internal/zoneloss", "sync/rules", "internal/topology",
+			"actual", "actual/health", "apply", "apply/action", "apply/etcd", "apply/quorum", "desired", "diff", "diff/render",
+			"internal/condition", "internal/karpenter", "internal/printable", "internal/topology", "internal/zoneloss", "sync/rules",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
 	"sync/upgrade": {
-		[]string{"desired", "desired/channel", "internal/kopsbin", "desired/templates", "sync/git/gitrepo", "sync/git/manifests"},
+		[]string{"desired", "desired/channel", "desired/templates", "internal/kopsbin", "sync/git/gitrepo", "sync/git/manifests"},
 		"it edits files, and must not be able to reach a cluster",
 	},
 
 	// Git, Git hosts and rules.
 	"sync/git/changelog": {
-		[]string{"diff", "internal/printable", "sync/git/gitrepo", "sync/git/manifests"},
+		[]string{
+			"diff", "internal/lists", "internal/printable", "internal/redact", "internal/topology", "internal/yamldoc",
+			"sync/git/gitrepo", "sync/git/manifests",
+		},
 		"it compares the manifests of commits, and knows nothing of rollouts",
 	},
 	"sync/git/gitrepo": {
@@ -362,15 +435,12 @@ var importRules = map[string]importRule{
 		"it knows Git and which files belong together, but not what the manifests mean",
 	},
 	"sync/git/manifests": {
-		[]string{"internal/condition", "desired", "desired/kopsspec", "desired/templates", "sync/git/gitrepo"},
+		[]string{"desired", "desired/kopsspec", "desired/templates", "internal/condition", "sync/git/gitrepo"},
 		"it decodes the manifests of a commit, and does not depend on its callers",
 	},
-	"sync/git/signature": {
-		nil,
-		"it verifies the commits that sync/git/gitrepo has read, and does not access Git itself",
-	},
+	"sync/git/signature": {nil, "it verifies the commits that sync/git/gitrepo has read, and does not access Git itself"},
 	"sync/hosts/commitstatus": {
-		[]string{"internal/condition", "internal/batch", "internal/printable", "sync/state"},
+		[]string{"internal/batch", "internal/condition", "internal/printable", "sync/state"},
 		"it posts the statuses that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/hosts/host": {
@@ -382,51 +452,53 @@ var importRules = map[string]importRule{
 		"it receives webhooks in the format of each Git host, and does not depend on their consumers",
 	},
 	"sync/promotion": {
-		[]string{"internal/condition", "desired", "sync/rules", "sync/git/gitrepo", "sync/state"},
+		[]string{"desired", "internal/condition", "sync/git/gitrepo", "sync/rules", "sync/state"},
 		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
 	"sync/rules": {
-		[]string{"internal/condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"},
+		[]string{"desired", "desired/kopsspec", "diff", "internal/condition", "internal/pathpattern", "internal/printable"},
 		"it decides from the risk of a plan, without AWS or Git",
 	},
 
 	// Views, which present the status.
 	"sync/audit": {
-		[]string{"diff", "internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
+		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/audit/recording": {
 		[]string{
-			"apply", "apply/input", "desired", "diff", "internal/awsapi", "internal/condition", "internal/printable", "internal/topology",
-			"internal/watchdog", "sync/audit", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests", "sync/reconcile",
-			"sync/reconcile/drift", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/schedule", "sync/state",
-			"sync/status",
+			"apply", "apply/input", "desired", "internal/awsapi", "internal/condition", "internal/printable", "internal/redact",
+			"internal/topology", "internal/watchdog", "sync/audit", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/reconcile", "sync/reconcile/drift", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/schedule",
+			"sync/state", "sync/status",
 		},
 		"it converts results into records, so that package audit need not know the reconcile",
 	},
 	"sync/bundle": {
-		[]string{"internal/condition", "diff", "internal/printable", "sync/status", "sync/view/findings", "internal/topology"},
+		[]string{
+			"diff", "diff/planner", "internal/condition", "internal/printable", "internal/topology", "sync/status", "sync/view/findings",
+		},
 		"it redacts what it is given, and reads nothing itself",
 	},
 	"sync/view/findings": {
 		[]string{
-			"actual", "actual/health", "internal/condition", "desired", "diff", "internal/etcdstatus", "internal/kube", "internal/printable",
-			"internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext", "internal/topology",
+			"actual", "actual/health", "desired", "diff", "internal/condition", "internal/etcdstatus", "internal/kube",
+			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext",
 		},
 		viewReason,
 	},
-	"sync/view/metrics": {[]string{"actual/health", "internal/kopsbin", "diff", "sync/status"}, viewReason},
+	"sync/view/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status"}, viewReason},
 	"sync/view/notify": {
 		[]string{
-			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/state", "sync/status",
-			"sync/rollouts",
+			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/rollouts",
+			"sync/state", "sync/status",
 		},
 		viewReason,
 	},
 	"sync/rollouts": {
 		[]string{
-			"internal/condition", "diff", "diff/render", "internal/printable", "sync/git/changelog", "sync/state", "sync/status",
-			"internal/topology", "desired", "sync/hosts/host",
+			"desired", "diff", "diff/render", "internal/condition", "internal/printable", "internal/topology", "sync/git/changelog",
+			"sync/hosts/host", "sync/state", "sync/status",
 		},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},
@@ -436,9 +508,9 @@ var importRules = map[string]importRule{
 	},
 	"sync/view/web": {
 		[]string{
-			"actual/health", "internal/condition", "diff", "diff/render", "internal/durable", "internal/netutil", "internal/printable",
-			"internal/watchdog", "internal/zoneloss", "sync/git/manifests", "sync/hosts/commitstatus", "sync/rules", "sync/state",
-			"sync/status", "sync/audit", "sync/rollouts", "sync/backups",
+			"actual/health", "diff", "diff/render", "internal/condition", "internal/durable", "internal/netutil", "internal/printable",
+			"internal/watchdog", "internal/zoneloss", "sync/audit", "sync/backups", "sync/git/manifests", "sync/hosts/commitstatus",
+			"sync/rollouts", "sync/rules", "sync/state", "sync/status",
 		},
 		"it shows statuses and the plans of pull requests, and page views must never cause AWS calls",
 	},
@@ -446,10 +518,10 @@ var importRules = map[string]importRule{
 	// The command line.
 	"cmd/quorate": {
 		[]string{
-			"actual", "apply", "apply/restore", "internal/condition", "desired", "internal/kopsbin", "desired/rendering", "desired/templates",
-			"diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/cli", "internal/confirm", "internal/kopskeys",
-			"internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable", "sync/...", "internal/topology",
-			"internal/groupstatus",
+			"actual", "apply", "apply/restore", "desired", "desired/rendering", "desired/templates", "diff", "diff/render",
+			"internal/awsapi", "internal/awscall", "internal/cli", "internal/condition", "internal/confirm", "internal/groupstatus",
+			"internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/prices",
+			"internal/printable", "internal/topology", "sync/...",
 		},
 		"it only handles flags, output and exit codes",
 	},
@@ -457,7 +529,7 @@ var importRules = map[string]importRule{
 	// Shared libraries.
 	"internal/archtest": {nil, testsOnlyReason},
 	"internal/awsapi": {
-		[]string{"internal/condition", "internal/awscall", "internal/netutil"},
+		[]string{"internal/awscall", "internal/condition", "internal/netutil"},
 		"it wraps the AWS SDK, and does not depend on resource kinds",
 	},
 	"internal/awscall": {
@@ -477,7 +549,10 @@ var importRules = map[string]importRule{
 		"it is an etcd client, and makes no decisions",
 	},
 	"internal/etcdstatus": {[]string{"internal/topology"}, "it has only the values that the etcd client takes and returns"},
-	"internal/keysample":  {nil, "the backup reader and the etcd client share it to hash keys alike, without depending on each other"},
+	"internal/keysample": {
+		nil,
+		"the backup reader and the etcd client share it to hash keys alike, without depending on each other",
+	},
 	"internal/kopskeys": {
 		[]string{"internal/kopsstore", "internal/topology"},
 		"it opens private keys, so it stays small and does not call AWS itself",
@@ -490,7 +565,10 @@ var importRules = map[string]importRule{
 		[]string{"internal/awsapi", "internal/awscall", "internal/durable", "internal/topology"},
 		"it reads and writes documents in the state store, without knowing what they mean",
 	},
-	"internal/kube": {[]string{"internal/printable", "internal/topology"}, "it has only the values that the Kubernetes client takes and returns"},
+	"internal/kube": {
+		[]string{"internal/printable", "internal/topology"},
+		"it has only the values that the Kubernetes client takes and returns",
+	},
 	"internal/kubeclient": {
 		[]string{"internal/condition", "internal/format", "internal/kube", "internal/printable", "internal/topology"},
 		"it is a Kubernetes client, and knows nothing about AWS but the instance of each node",
@@ -512,6 +590,19 @@ var importRules = map[string]importRule{
 	"internal/watchdog":  {nil, "every loop and network client imports it, so it must not import any of them"},
 	"internal/zoneloss":  {[]string{"internal/printable", "internal/topology"}, "it is a pure function of a topology"},
 
+	// Helpers of the comparison.
+	"internal/cidr": {nil, "it only compares address ranges"},
+	"internal/iampolicy": {
+		[]string{"internal/topology", "internal/yamldoc"},
+		"it compares policy documents, and makes no calls",
+	},
+	"internal/lists": {nil, "it knows nothing about the items of its lists"},
+	"internal/redact": {
+		[]string{"internal/printable", "internal/yamldoc"},
+		"it hides secrets without knowing where a value is shown",
+	},
+	"internal/yamldoc": {nil, "it reads YAML without knowing what it means"},
+
 	// The simulator, the demo and test helpers.
 	"sim/awssim": {
 		[]string{"internal/instancetype", "internal/prices", "sim/simnet"},
@@ -520,10 +611,11 @@ var importRules = map[string]importRule{
 	"test/framework/browsertest": {nil, "it runs a third-party browser, independently of the product"},
 	"test/chaos": {
 		[]string{
-			"actual", "apply", "apply/quorum", "internal/condition", "desired", "internal/kopsbin", "desired/rendering", "internal/awsapi",
-			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kubeclient", "sim/awssim",
-			"test/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "sync", "sync/access", "sync/git/gitrepo",
-			"sync/hosts/host", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/planning", "sync/schedule", "internal/topology",
+			"actual", "apply", "apply/quorum", "desired", "desired/rendering", "internal/awsapi", "internal/condition",
+			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kopsbin", "internal/kubeclient",
+			"internal/topology", "sim/awssim", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "sync", "sync/access",
+			"sync/git/gitrepo", "sync/hosts/host", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/planning",
+			"sync/schedule", "test/chaos/observer",
 		},
 		"it assembles the service as the command line does, and injects faults around it",
 	},
@@ -546,28 +638,35 @@ var importRules = map[string]importRule{
 	"sim/demo": {
 		[]string{
 			"apply", "desired", "diff", "diff/render", "internal/awsapi", "internal/permissions", "internal/printable",
-			"sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/planning",
-			"sync/schedule", "internal/topology",
+			"internal/topology", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/hosts/commitstatus",
+			"sync/reconcile", "sync/reconcile/planning", "sync/schedule",
 		},
 		"it drives the product from end to end, and the product does not depend on it",
 	},
-	"test/framework/doctest": {nil, "it only handles Markdown"},
+	"test/framework/difftest": {[]string{"diff/manifest", "internal/topology"}, "it only builds plain values for tests"},
+	"test/framework/doctest":  {nil, "it only handles Markdown"},
 	"sim/etcdmanager": {
 		[]string{"sim/awssim", "sim/keyset", "sim/simnet"},
 		"it simulates etcd-manager, and must not copy the product's assumptions about it",
 	},
 	"test/fleet": {
 		[]string{
-			"desired", "desired/rendering", "sim/awssim", "sim/keyset", "sim/kopsnode", "test/framework/kopstest", "sim/kubesim", "test/framework/rendertest",
-			"test/framework/testprocess", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/commitstatus",
-			"sync/reconcile", "sync/schedule", "internal/topology",
+			"desired", "desired/rendering", "internal/topology", "sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kubesim", "sync",
+			"sync/access", "sync/git/gitrepo", "sync/hosts/commitstatus", "sync/reconcile", "sync/schedule", "test/framework/kopstest",
+			"test/framework/rendertest", "test/framework/testprocess",
 		},
 		"it generates many clusters, and runs the real service on them",
 	},
-	"test/framework/giteatest": {[]string{"test/framework/testprocess"}, "it runs a third-party Git host, independently of the product"},
-	"test/history":             {nil, testsOnlyReason},
-	"sim/keyset":               {nil, "it implements kops's keyset format, and does not depend on its users"},
-	"test/framework/kopsfiles": {[]string{"sim/keyset"}, "it writes kops's formats independently, to test the code that reads them"},
+	"test/framework/giteatest": {
+		[]string{"test/framework/testprocess"},
+		"it runs a third-party Git host, independently of the product",
+	},
+	"test/history": {nil, testsOnlyReason},
+	"sim/keyset":   {nil, "it implements kops's keyset format, and does not depend on its users"},
+	"test/framework/kopsfiles": {
+		[]string{"sim/keyset"},
+		"it writes kops's formats independently, to test the code that reads them",
+	},
 	"sim/kopsnode": {
 		[]string{"sim/awssim", "sim/etcdmanager", "sim/keyset", "sim/kubesim"},
 		"it boots from kops's files as a real node does, and must not adapt to what the product writes",
@@ -576,10 +675,16 @@ var importRules = map[string]importRule{
 		[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "test/framework/testprocess"},
 		"it runs the real kops, independently of the product",
 	},
-	"sim/kubesim":               {[]string{"sim/awssim"}, "it answers as Kubernetes does, and must not adapt to the product's client"},
-	"test/framework/kubetest":   {[]string{"test/framework/testprocess"}, "it runs the real Kubernetes, independently of the product"},
-	"test/largeoutput":          {nil, testsOnlyReason},
-	"test/framework/mototest":   {[]string{"test/framework/testprocess"}, "it runs a third-party AWS emulator, independently of the product"},
+	"sim/kubesim": {[]string{"sim/awssim"}, "it answers as Kubernetes does, and must not adapt to the product's client"},
+	"test/framework/kubetest": {
+		[]string{"test/framework/testprocess"},
+		"it runs the real Kubernetes, independently of the product",
+	},
+	"test/largeoutput": {nil, testsOnlyReason},
+	"test/framework/mototest": {
+		[]string{"test/framework/testprocess"},
+		"it runs a third-party AWS emulator, independently of the product",
+	},
 	"test/wholecluster":         {nil, testsOnlyReason},
 	"test/wholecluster/shop":    {nil, "it is a sample workload, independent of the product"},
 	"test/wholecluster/standin": {nil, "it replaces programs in Kubernetes' images, independently of the product"},
@@ -588,21 +693,21 @@ var importRules = map[string]importRule{
 		"the tests of any package that stores something import it",
 	},
 	"test/framework/rendertest": {
-		[]string{"internal/kopsbin", "desired/rendering", "sim/kopsnode", "test/framework/testprocess"},
+		[]string{"desired/rendering", "internal/kopsbin", "sim/kopsnode", "test/framework/testprocess"},
 		"it only configures the renderer for tests",
 	},
 	"test/resizing": {nil, testsOnlyReason},
 	"sim/simnet":    {nil, "it is a network, and does not depend on the traffic that it carries"},
 	"test/framework/sketchtest": {
 		[]string{
-			"actual", "desired", "internal/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
-			"internal/durable", "test/framework/rendertest", "test/framework/testprocess", "sync/reconcile/bootfiles", "internal/topology",
+			"actual", "desired", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "internal/durable", "internal/kopsbin",
+			"internal/topology", "sync/reconcile/bootfiles", "test/framework/rendertest", "test/framework/testprocess",
 		},
 		"it runs kops for tests in the same way as the planner",
 	},
 	"sim/socks": {nil, "it forwards connections into the simulated network without inspecting them"},
 	"sim/standalone": {
-		[]string{"desired/rendering", "sim/awssim", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "internal/topology"},
+		[]string{"desired/rendering", "internal/topology", "sim/awssim", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks"},
 		"it assembles a region, its instances and the proxy, and makes no plans",
 	},
 	"test/framework/statetest":   {[]string{"internal/kopsstore", "sync/state"}, "it only replaces S3 in tests"},
@@ -613,7 +718,7 @@ var importRules = map[string]importRule{
 	"charts":   {nil, testsOnlyReason},
 	"examples": {nil, "it only embeds manifests"},
 	"hack/instancetypes": {
-		[]string{"actual/discovery", "internal/instancetype", "internal/awsapi", "internal/awscall"},
+		[]string{"actual/discovery", "internal/awsapi", "internal/awscall", "internal/instancetype"},
 		"it only queries AWS and writes the bundled table of instance types",
 	},
 	"hack/bundlediff":      {[]string{"sync/bundle"}, "it works offline"},
@@ -626,6 +731,10 @@ var importRules = map[string]importRule{
 var mayImportParent = map[string]string{
 	"actual/discovery": "it reads the state that package actual defines, and actual does not import it",
 	"actual/health":    "it judges the observation that package actual defines, and actual does not import it",
+	"diff/membership":  "it builds the plans that package diff defines, and diff does not import it",
+	"diff/nodes":       "it builds the plans that package diff defines, and diff does not import it",
+	"diff/planner":     "it builds the plans that package diff defines, and diff does not import it",
+	"diff/prune":       "it builds the plans that package diff defines, and diff does not import it",
 	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
 
 	"sync/audit/recording": "it writes the records that package audit defines, and audit does not import it",

@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -240,8 +240,8 @@ func driftOf(news drift.News) audit.Drift {
 	converted := audit.Drift{
 		Resource: news.Resource,
 		Field:    news.Path,
-		Found:    diff.HideSecret(keyPath, news.Have),
-		Wanted:   diff.HideSecret(keyPath, news.Want),
+		Found:    redact.HideSecret(keyPath, news.Have),
+		Wanted:   redact.HideSecret(keyPath, news.Want),
 	}
 
 	if event := news.Event; event != nil {
