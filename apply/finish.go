@@ -122,7 +122,7 @@ func (e *executor) isRolloutBlocked(report Report) bool {
 
 	first := report.Outcomes[index]
 	if !first.BlockedBy.IsZero() {
-		limit := e.in.Rolling[first.Ref].ProgressLimit()
+		limit := e.in.Rolling[first.Ref].ProgressDeadline()
 		isBehindLongWait := slices.ContainsFunc(report.Outcomes[:index], func(out Outcome) bool {
 			return out.Reason.HasKnownEnd() && out.Reason.Until.Sub(e.in.At) > limit
 		})

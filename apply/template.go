@@ -52,7 +52,7 @@ func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, versi
 	switch {
 	case err == nil:
 		e.refusals[group] = ""
-	case errors.Is(err, resource.ErrNoWayBack):
+	case errors.Is(err, resource.ErrCannotRollBack):
 		e.refusals[group] = err.Error()
 	case !resource.IsTemplateRefused(err):
 		return err
@@ -83,7 +83,7 @@ func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, ve
 	return e.execute(ctx, "rollout", action.Do(verify, markAccepted), &Outcome{Ref: group})
 }
 
-// readSettings returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
+// readSettings returns the action that restores the launch settings which a rollout has changed, or [resource.ErrCannotRollBack].
 func (e *executor) readSettings(ctx context.Context, group topology.Ref, from groupstatus.RollbackPoint) (action.VerifyTemplate, error) {
 	if from.Launch == "" {
 		return action.VerifyTemplate{Group: group.Name}, nil
@@ -122,7 +122,7 @@ func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out 
 	good := cmp.Or(halt.LastGoodVersion, group.Marks.RolledFrom.Version)
 
 	err := e.restoreLaunch(ctx, group, good, out)
-	if errors.Is(err, resource.ErrNoWayBack) {
+	if errors.Is(err, resource.ErrCannotRollBack) {
 		return e.do(ctx, markIrreversible(group), out)
 	}
 	if err != nil {
@@ -175,7 +175,7 @@ func (e *executor) copyTemplate(ctx context.Context, group topology.AutoScalingG
 	}
 
 	err := e.resources.CopyTemplate(ctx, group, version, earlier.BootHash)
-	if errors.Is(err, resource.ErrNoWayBack) {
+	if errors.Is(err, resource.ErrCannotRollBack) {
 		return cmp.Or(e.resources.Update(ctx, diff.SwitchTags(group, earlier.Content, launched)), err)
 	}
 	return err
@@ -189,7 +189,7 @@ func (e *executor) abandonRollback(ctx context.Context, group input.Group, out *
 
 	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
 	err := e.do(ctx, action.CopyTemplate{Group: group.Ref.Name, Version: group.Marks.Halt.Version}, out)
-	if err != nil && !errors.Is(err, resource.ErrNoWayBack) {
+	if err != nil && !errors.Is(err, resource.ErrCannotRollBack) {
 		return err
 	}
 	if err := e.do(ctx, markIrreversible(group), out); err != nil {

@@ -66,8 +66,8 @@ func (s *Session) Reconcile(ctx context.Context, c desired.Cluster, commit strin
 // giveBackTimeout is within the 30 seconds that Kubernetes and most CI systems allow between SIGTERM and SIGKILL.
 const giveBackTimeout = 20 * time.Second
 
-// GiveBack is [reconcile.Reconciler.CleanUp]. It also works after ctx has ended.
-func (s *Session) GiveBack(ctx context.Context, c desired.Cluster) error {
+// CleanUp is [reconcile.Reconciler.CleanUp]. It also works after ctx has ended.
+func (s *Session) CleanUp(ctx context.Context, c desired.Cluster) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackTimeout)
 	defer cancel()
 

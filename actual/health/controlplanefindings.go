@@ -104,7 +104,7 @@ func (a *assessment) explainDownNode(node nodeEvidence) condition.Condition {
 // isPlannedReplacement reports whether a control-plane node is unavailable because Quorate is replacing it, and the replacement
 // is within its time limit.
 func (a *assessment) isPlannedReplacement(node nodeEvidence, finding condition.Condition) bool {
-	limit := a.Rolling[node.Group].ProgressLimit()
+	limit := a.Rolling[node.Group].ProgressDeadline()
 
 	switch {
 	case !node.Leaving.IsZero():

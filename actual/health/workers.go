@@ -184,7 +184,7 @@ func (a *assessment) checkReadyCounts() {
 		a.shortSince[ref] = since
 
 		hasFinding := degraded[ref.String()] || slices.ContainsFunc(a.active[ref], isDegraded)
-		if a.At.Sub(since) >= a.Rolling[ref].ProgressLimit() && !hasFinding {
+		if a.At.Sub(since) >= a.Rolling[ref].ProgressDeadline() && !hasFinding {
 			why := fmt.Sprintf("%s has %d of %d nodes Ready, and its new instances are replaced before they join",
 				group.Name, nodes.ready, wanted)
 			remedy := "aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + group.Name

@@ -55,7 +55,7 @@ func (p Progress) Deadline(in input.Cluster) time.Time {
 	if p.Since.IsZero() {
 		return time.Time{}
 	}
-	return p.QuietSince().Add(in.ProgressLimit())
+	return p.QuietSince().Add(in.ProgressDeadline())
 }
 
 // QuietSince returns the time from which progress is expected. It is in the future during a wait with a known end.
@@ -69,7 +69,7 @@ func (p Progress) QuietSince() time.Time {
 // isStalled reports whether the work has made no progress in time. It disregards waits with a known end, because no node should
 // stay out of service during one.
 func (p Progress) isStalled(in input.Cluster) bool {
-	return !p.Since.IsZero() && in.At.Sub(p.Since) > in.ProgressLimit()
+	return !p.Since.IsZero() && in.At.Sub(p.Since) > in.ProgressDeadline()
 }
 
 // observeProgress restarts the clock if the observation shows progress.

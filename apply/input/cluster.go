@@ -120,7 +120,7 @@ func (in Cluster) HasWaitedTooLong(node health.Node) bool {
 	}
 
 	// The cluster's progress clock stands still in a pause or outside a window, so the node's own time counts.
-	isOutForLong := !node.Leaving.IsZero() && in.At.Sub(node.Leaving) > in.Rolling[node.Group].ProgressLimit()
+	isOutForLong := !node.Leaving.IsZero() && in.At.Sub(node.Leaving) > in.Rolling[node.Group].ProgressDeadline()
 	return isOutForLong && !in.Mode.AppliesPlan()
 }
 

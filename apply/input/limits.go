@@ -38,13 +38,13 @@ func (t Target) IsSkipped(ref topology.Ref) bool {
 	return t.StepOf(ref).Skipped
 }
 
-// ProgressLimit returns how long the work may go without progress. It is the longest limit among the groups, because any step may be
+// ProgressDeadline returns how long the work may go without progress. It is the longest limit among the groups, because any step may be
 // waiting for a node of any group.
-func (t Target) ProgressLimit() (limit time.Duration) {
+func (t Target) ProgressDeadline() (limit time.Duration) {
 	for _, settings := range t.Rolling {
-		limit = max(limit, settings.ProgressLimit())
+		limit = max(limit, settings.ProgressDeadline())
 	}
-	return cmp.Or(limit, topology.RollingUpdate{}.ProgressLimit())
+	return cmp.Or(limit, topology.RollingUpdate{}.ProgressDeadline())
 }
 
 // Owed is what the worker gate needs to know of a load balancer's past.

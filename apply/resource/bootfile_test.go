@@ -170,7 +170,7 @@ func TestRollbackRestoresBootFiles(t *testing.T) {
 	})
 
 	for version, hash := range map[string]string{"1": "of files that are lost", "7": bootHash} {
-		if err := client.CopyTemplate(t.Context(), have, version, hash); !errors.Is(err, resource.ErrNoWayBack) {
+		if err := client.CopyTemplate(t.Context(), have, version, hash); !errors.Is(err, resource.ErrCannotRollBack) {
 			t.Errorf("copy of version %s with the hash %s: got %v, want no way back", version, hash, err)
 		}
 	}

@@ -67,8 +67,8 @@ func (c *Client) writeVersion(ctx context.Context, group topology.AutoScalingGro
 	return createErr
 }
 
-// ErrNoWayBack means that a launch template version, or what was saved with it, no longer exists.
-var ErrNoWayBack = errors.New("the launch template version, or what was saved with it, no longer exists")
+// ErrCannotRollBack means that a launch template version, or what was saved with it, no longer exists.
+var ErrCannotRollBack = errors.New("the launch template version, or what was saved with it, no longer exists")
 
 // CopyTemplate writes an earlier version of a group's launch template as a new one, together with its boot files. bootHash is
 // the hash of the nodeup configuration that the earlier version expects.
@@ -83,13 +83,13 @@ func (c *Client) CopyTemplate(ctx context.Context, group topology.AutoScalingGro
 		return fmt.Errorf("read the boot files of version %s: %w", version, err)
 	}
 	if len(archived) == 0 && bootHash != group.BootHash {
-		return ErrNoWayBack // kops has overwritten them
+		return ErrCannotRollBack // kops has overwritten them
 	}
 
 	group.BootFiles = archived
 	group.BootHash = bootHash
 	if !group.HasMatchingBootConfig() {
-		return ErrNoWayBack
+		return ErrCannotRollBack
 	}
 
 	// No hash covers the files of etcd, so after a crash nothing would show that they are still to be written.
@@ -121,7 +121,7 @@ func (c *Client) describeVersion(ctx context.Context, template topology.Ref, ver
 	})
 	switch {
 	case awscall.Code(err) == "InvalidLaunchTemplateId.VersionNotFound":
-		return ec2types.LaunchTemplateVersion{}, ErrNoWayBack
+		return ec2types.LaunchTemplateVersion{}, ErrCannotRollBack
 	case err != nil:
 		return ec2types.LaunchTemplateVersion{}, fmt.Errorf("describe version %s: %w", version, err)
 	case len(out.LaunchTemplateVersions) == 0, out.LaunchTemplateVersions[0].LaunchTemplateData == nil:
@@ -208,7 +208,7 @@ func (c *Client) ArchiveLaunchSettings(ctx context.Context, group string, settin
 	return c.BootFiles.store.put(ctx, location, string(data))
 }
 
-// ReadLaunchSettings returns archived settings. It returns [ErrNoWayBack] if they are lost.
+// ReadLaunchSettings returns archived settings. It returns [ErrCannotRollBack] if they are lost.
 func (c *Client) ReadLaunchSettings(ctx context.Context, group, digest string) (topology.LaunchSettings, error) {
 	location, err := c.locateLaunchSettings(group, digest)
 	if err != nil {
@@ -217,7 +217,7 @@ func (c *Client) ReadLaunchSettings(ctx context.Context, group, digest string) (
 
 	text, _, err := c.BootFiles.store.getObject(ctx, location)
 	if awscall.IsNotFound(err) {
-		return topology.LaunchSettings{}, ErrNoWayBack
+		return topology.LaunchSettings{}, ErrCannotRollBack
 	}
 	if err != nil {
 		return topology.LaunchSettings{}, fmt.Errorf("read %s: %w", location, err)

@@ -98,7 +98,7 @@ func checkBackups(in Input, record Restore) condition.Condition {
 
 // escalate returns the condition of a wait. After the progress deadline, that asks an operator to act.
 func (in Input) escalate(why condition.Condition, since time.Time) condition.Condition {
-	if limit := in.ProgressLimit(); in.At.Sub(since) > limit {
+	if limit := in.ProgressDeadline(); in.At.Sub(since) > limit {
 		why = condition.Of(condition.RestoreOverdue, "for", limit, "why", why)
 	}
 	return why.WithSince(since)

@@ -337,7 +337,7 @@ func (a *applier) giveBack(ctx context.Context, session *sync.Session, cluster d
 		fmt.Fprintln(a.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
 	}
 
-	giveBack := func(ctx context.Context) error { return session.GiveBack(ctx, cluster) }
+	giveBack := func(ctx context.Context) error { return session.CleanUp(ctx, cluster) }
 	if err := a.audit.RunStep(ctx, "resume", "launches", giveBack); err != nil {
 		fmt.Fprintf(a.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n",
 			explainAWSError(err))

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"os"
 	"os/user"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +23,6 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 const stateStoreHelp = `The state store comes from --state-store, or else from the cluster's manifest in
@@ -119,30 +117,55 @@ need a commit.
 	return cmd
 }
 
-// resumeThroughService reads the status first, because the service updates it only with its next reconcile.
+// How often and for how long quorate resume --server asks whether the service has reconciled the cluster again.
+const (
+	resumePollInterval = 200 * time.Millisecond
+	resumeTimeout      = time.Minute
+)
+
+// resumeThroughService ends the pause, and waits until the status no longer reports it. Otherwise a quorate status --wait in the next
+// line of a script would give up, because the cluster "needs a person".
 func (t *pauseTarget) resumeThroughService(ctx context.Context, out io.Writer, name string) error {
-	var board serviceBoard
-	if err := t.service.getClusters(ctx, &board); err != nil {
+	cluster, err := t.service.getCluster(ctx, name)
+	if err != nil {
 		return fmt.Errorf("%s is not resumed: %w", name, err)
 	}
-	i := slices.IndexFunc(board.Clusters, func(c web.Cluster) bool { return c.Name == name })
-	if i < 0 {
-		return fmt.Errorf("the service knows no cluster %s", name)
-	}
-	cluster := board.Clusters[i]
-
 	if err := t.service.post(ctx, name, "resume", nil); err != nil {
 		return fmt.Errorf("%s may still be paused: %w", name, err)
 	}
 
-	fmt.Fprintf(out, "%s is no longer paused by quorate pause or the UI.\n", name)
+	ended := cluster.Pause
+	if ended != nil {
+		fmt.Fprintf(out, "Ended the pause of %s: %s\n", name, ended)
+	} else {
+		fmt.Fprintf(out, "%s was not paused by quorate pause or the UI.\n", name)
+	}
 	if cluster.Operation.Restore.Is(condition.RestoreWaits) {
 		fmt.Fprintln(out, "Warning: the manifests ask to restore etcd. That begins now if its confirmation is still valid.")
 	}
-	if cluster.Pause == nil && cluster.Sync == status.Paused {
+
+	deadline := time.Now().Add(resumeTimeout)
+	for ended != nil && reportsPause(cluster.Status, *ended) {
+		if time.Now().After(deadline) {
+			fmt.Fprintln(out, "The status shows the pause until the service has reconciled the cluster again.")
+			return nil
+		}
+
+		sleep(ctx, resumePollInterval)
+		if cluster, err = t.service.getCluster(ctx, name); err != nil {
+			return fmt.Errorf("cannot tell whether %s continues: %w", name, err)
+		}
+	}
+
+	if cluster.Sync == status.Paused && cluster.Pause == nil {
 		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused; remove it from the manifest, and push that", name)
 	}
 	return explainHalt(name, cluster.Operation)
+}
+
+// reportsPause reports whether the status still gives this pause as its reason.
+func reportsPause(s status.Status, pause state.Pause) bool {
+	return s.Sync == status.Paused && strings.Contains(s.SyncReason().String(), pause.String())
 }
 
 // explainHalt returns an error if a rollout has halted.

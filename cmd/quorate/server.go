@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,6 +49,9 @@ func (s *serviceClient) addFlags(cmd *cobra.Command) {
 		}
 		if !flags.Changed("server") && !isLocal {
 			s.url = os.Getenv("QUORATE_SERVER")
+		}
+		if s.url != "" && !strings.Contains(s.url, "://") {
+			return fmt.Errorf("--server and $QUORATE_SERVER need a URL, such as https://%s", s.url)
 		}
 		return nil
 	})
@@ -109,6 +113,20 @@ func (s *serviceClient) getBoard(ctx context.Context) (serviceBoard, error) {
 			"cannot get the status from --server: %w; with a PATH in its place, this command observes the clusters itself", err)
 	}
 	return board, nil
+}
+
+// getCluster returns one cluster of the service.
+func (s *serviceClient) getCluster(ctx context.Context, name string) (web.Cluster, error) {
+	var board serviceBoard
+	if err := s.getClusters(ctx, &board); err != nil {
+		return web.Cluster{}, err
+	}
+
+	i := slices.IndexFunc(board.Clusters, func(cluster web.Cluster) bool { return cluster.Name == name })
+	if i < 0 {
+		return web.Cluster{}, fmt.Errorf("the service knows no cluster %s", name)
+	}
+	return board.Clusters[i], nil
 }
 
 // getClusters decodes the response to GET /api/clusters.
@@ -201,7 +219,7 @@ func explainResponse(response *http.Response) error {
 	)
 
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxBodyBytes)) // on an error, the HTTP status alone is reported
-	text := printable.Shorten(strings.TrimSpace(string(body)), maxTextLength)
+	text := printable.Shorten(strings.TrimSuffix(strings.TrimSpace(string(body)), "."), maxTextLength)
 
 	if response.StatusCode == http.StatusUnauthorized {
 		return fmt.Errorf("%s: %s; give an ID token in --token-file or $QUORATE_TOKEN", response.Status, text)

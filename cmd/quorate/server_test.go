@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/quorate/quorate/internal/cli"
@@ -63,10 +64,10 @@ func TestCommandsUseTheServerOfTheEnvironment(t *testing.T) {
 			wantAction: "pause ha.example.com sale",
 			wantText:   "is paused",
 		},
-		"resume ends the pause": {
+		"resume says if there was no pause": {
 			line:       "resume ha.example.com",
 			wantAction: "resume ha.example.com",
-			wantText:   "no longer paused",
+			wantText:   "was not paused",
 		},
 		"a misspelled name changes nothing": {
 			line:     "pause ha.exmple.com --reason sale",
@@ -107,6 +108,56 @@ func TestCommandsUseTheServerOfTheEnvironment(t *testing.T) {
 	}
 }
 
+func TestResumeReturnsOnceTheStatusHasFollowed(t *testing.T) {
+	const name = "ha.example.com"
+	pause := &state.Pause{Reason: "sale", By: "ada"}
+	pausedFor := func(why string) status.Status {
+		return status.Status{Name: name, Sync: status.Paused, Conditions: []condition.Condition{
+			condition.Of(condition.Paused, "why", why, "cluster", name),
+		}}
+	}
+
+	for title, tc := range map[string]struct {
+		next    status.Status
+		wantErr string
+	}{
+		"the cluster continues":          {next: status.Status{Name: name, Sync: status.Synced}},
+		"the annotation still pauses it": {next: pausedFor("freeze"), wantErr: "still paused by the annotation"},
+	} {
+		t.Run(title, func(t *testing.T) {
+			board := web.NewBoard(t.TempDir(), slog.New(slog.DiscardHandler))
+			board.SetHead(web.Commit{}, nil, name)
+			board.SetStatus(pausedFor(pause.String()), web.Commit{}, web.Commit{})
+			board.SetPause(name, pause)
+
+			resume := func(context.Context, string, state.Request) error {
+				board.SetPause(name, nil)
+				return nil
+			}
+			handler := web.Handler(web.Config{Board: board, Metrics: http.NotFoundHandler(), Pause: resume, Resume: resume})
+
+			// The reconcile ends after the third request: the first read, the resume, and one read that still finds the pause.
+			var requests atomic.Int32
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if requests.Add(1) > 3 {
+					board.SetStatus(tc.next, web.Commit{}, web.Commit{})
+				}
+				handler.ServeHTTP(w, r)
+			}))
+			defer server.Close()
+
+			_, err := executeLine(t, "resume "+name+" --server "+server.URL)
+
+			if (err == nil) != (tc.wantErr == "") || !strings.Contains(fmt.Sprint(err), tc.wantErr) {
+				t.Errorf("error = %v, want %q", err, tc.wantErr)
+			}
+			if got := board.Status(name).Sync; got != tc.next.Sync {
+				t.Errorf("resume has returned while the status is %s, want %s", got, tc.next.Sync)
+			}
+		})
+	}
+}
+
 func TestARedirectToASignInIsNoPause(t *testing.T) {
 	proxy := httptest.NewServer(http.RedirectHandler("/login", http.StatusSeeOther))
 	defer proxy.Close()
@@ -127,6 +178,7 @@ func TestABadCommandLineHasOneExitCode(t *testing.T) {
 		"a cluster is missing":          "resume",
 		"a server is missing":           "reconcile ha.example.com",
 		"a server is given with a path": "status --server http://localhost clusters",
+		"a server has no scheme":        "status --server localhost:8081",
 		"two flags exclude each other":  "history --verify --steps",
 	} {
 		if got := run(t.Context(), strings.Fields(line)); got != cli.ExitUsage {

@@ -96,8 +96,8 @@ func (u RollingUpdate) RecoveryLimit() time.Duration {
 // deregistration delay of a target group, and the timeout of kops's termination hook.
 const progressMargin = 5 * time.Minute
 
-// ProgressLimit returns how long work on the group may go without progress: 20 minutes, unless ReadyWithin is set.
-func (u RollingUpdate) ProgressLimit() time.Duration { return u.RecoveryLimit() + progressMargin }
+// ProgressDeadline returns how long work on the group may go without progress: 20 minutes, unless ReadyWithin is set.
+func (u RollingUpdate) ProgressDeadline() time.Duration { return u.RecoveryLimit() + progressMargin }
 
 // Count is a number of instances, or a percentage of the group's size.
 type Count struct {

@@ -125,7 +125,7 @@ func (p *Promotion) describeOtherClusters(except string) []rules.ClusterState {
 			others = append(others, rules.ClusterState{
 				Cluster:   cluster.Name,
 				Path:      cluster.Path,
-				Obstacle:  cluster.ReadError,
+				Blocker:   cluster.ReadError,
 				Unmanaged: cluster.Unmanaged,
 			})
 		case cluster.Name != except:

@@ -123,9 +123,9 @@ func halts(name string) event {
 	return reports(name, Outcome{AtWork: true, Halted: true, NeedsPerson: true, UnhealthyReason: "a new node is down"})
 }
 
-func pauses(name string) event { return reports(name, Outcome{Paused: true, Obstacle: "paused"}) }
+func pauses(name string) event { return reports(name, Outcome{Paused: true, Blocker: "paused"}) }
 
-func freezes(name string) event { return reports(name, Outcome{Obstacle: "frozen until Monday"}) }
+func freezes(name string) event { return reports(name, Outcome{Blocker: "frozen until Monday"}) }
 
 func works(name string) event { return reports(name, Outcome{AtWork: true}) }
 

@@ -30,9 +30,9 @@ type progress struct {
 	// Slot is the one that the cluster holds.
 	Slot rules.Slot `json:"slot,omitempty"`
 
-	// NeedsPerson and Obstacle are those of the last [Outcome].
+	// NeedsPerson and Blocker are those of the last [Outcome].
 	NeedsPerson bool   `json:"needsPerson,omitempty"`
-	Obstacle    string `json:"obstacle,omitempty"`
+	Blocker     string `json:"obstacle,omitempty"`
 	// Paused and Failed are those of [rules.ClusterState].
 	Paused bool `json:"paused,omitempty"`
 	Failed bool `json:"failed,omitempty"`
@@ -49,7 +49,7 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		AdmittedAt:      p.AdmittedAt,
 		Slot:            p.Slot,
 		NeedsPerson:     p.NeedsPerson,
-		Obstacle:        p.Obstacle,
+		Blocker:         p.Blocker,
 		Paused:          p.Paused,
 		Failed:          p.Failed,
 		UnhealthyReason: p.UnhealthyReason,
@@ -101,8 +101,8 @@ type Outcome struct {
 	Halted bool
 	// NeedsPerson is true if the work cannot continue: it has halted, failed or stalled, or its plan is refused.
 	NeedsPerson bool
-	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
-	Obstacle string
+	// Blocker explains that, or whatever else but its health keeps the cluster from proving a change.
+	Blocker string
 
 	// UnhealthyReason explains why the cluster does not count as healthy. It is empty for a healthy cluster.
 	UnhealthyReason string
@@ -143,9 +143,9 @@ func (p *Promotion) Record(outcome Outcome) []string {
 func (p progress) isEquivalentForOthers(q progress) bool {
 	sameHealth := (p.UnhealthyReason == "") == (q.UnhealthyReason == "") && p.Healthy.Equal(q.Healthy)
 	sameActivity := p.Busy == q.Busy && p.Slot == q.Slot
-	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.Paused == q.Paused
+	sameBlocker := (p.Blocker == "") == (q.Blocker == "") && p.Paused == q.Paused
 	sameFailure := p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
-	return p.Digest == q.Digest && sameHealth && sameActivity && sameObstacle && sameFailure
+	return p.Digest == q.Digest && sameHealth && sameActivity && sameBlocker && sameFailure
 }
 
 // rebuildProgress returns what a reconcile shows of a lost record. That includes neither an admission nor a soak.
@@ -167,8 +167,8 @@ func (p progress) withWork(cluster Cluster, outcome Outcome) progress {
 	}
 
 	p.NeedsPerson = outcome.NeedsPerson
-	p.Obstacle = outcome.Obstacle
-	p.Paused = outcome.Paused && outcome.Obstacle != "" && !outcome.NeedsPerson
+	p.Blocker = outcome.Blocker
+	p.Paused = outcome.Paused && outcome.Blocker != "" && !outcome.NeedsPerson
 
 	if outcome.Applied && p.Digest != outcome.Digest {
 		p.Digest = outcome.Digest
@@ -239,7 +239,7 @@ func (p progress) withHealth(outcome Outcome, now time.Time) progress {
 	}
 
 	p.UnhealthySince = time.Time{}
-	if p.Healthy.IsZero() && !isChanging && p.Obstacle == "" {
+	if p.Healthy.IsZero() && !isChanging && p.Blocker == "" {
 		p.Healthy = now
 	}
 	return p

@@ -78,7 +78,7 @@ func TestAComingExpiryIsNotifiedAndBlocksNothing(t *testing.T) {
 		if n.last.Status.Sync != status.Synced {
 			t.Errorf("sync = %s, want Synced", n.last.Status.Sync)
 		}
-		if outcome := reconcile.PromotionOutcome(n.last, n.want); outcome.Obstacle+outcome.UnhealthyReason != "" {
+		if outcome := reconcile.PromotionOutcome(n.last, n.want); outcome.Blocker+outcome.UnhealthyReason != "" {
 			t.Errorf("the cluster holds up later environments: %+v", outcome)
 		}
 

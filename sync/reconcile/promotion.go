@@ -45,11 +45,11 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 
 	switch {
 	case outcome.NeedsPerson, result.Blocker.Is(condition.PlanUnconfirmed):
-		outcome.Obstacle = result.Status.SyncReason().Cause()
+		outcome.Blocker = result.Status.SyncReason().Cause()
 	case result.Status.Reconcile.Stopped:
-		outcome.Obstacle = "it is stopped"
+		outcome.Blocker = "it is stopped"
 	case !outcome.Applied && !outcome.AtWork && !outcome.WaitsForOthers:
-		outcome.Obstacle = result.Blocker.Cause() // a pause, a freeze or a window
+		outcome.Blocker = result.Blocker.Cause() // a pause, a freeze or a window
 	}
 	return outcome
 }

@@ -206,15 +206,15 @@ func (run reconcileRun) forecast(planned planning.Planned) status.Outlook {
 }
 
 // findExemptPart returns the part of a plan that [reconcileRun.enforceRules] lets go ahead, or "".
-func findExemptPart(planned planning.Planned) status.Remedy {
+func findExemptPart(planned planning.Planned) status.ExemptPart {
 	if _, found := planned.RevertPart(); found {
-		return status.RemedyRevert
+		return status.ExemptRevert
 	}
 
 	_, hasCleanup := planned.RestoreCleanup()
 	restoresAlone := planned.Restore.Requested && planned.CanRestoreAlone()
 	if hasCleanup || restoresAlone {
-		return status.RemedyRestore
+		return status.ExemptRestore
 	}
 	return ""
 }

@@ -63,9 +63,9 @@ func TestAClusterWhosePlanWaitsIsJudgedByItsHealthAndItsNodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			current := status.Build(status.Input{
-				Health: health.Report{State: health.Healthy},
-				Hold:   status.Hold{Active: true},
-				Report: apply.Report{NotReady: c.notReady},
+				Health:  health.Report{State: health.Healthy},
+				Blocker: status.Blocker{Active: true},
+				Report:  apply.Report{NotReady: c.notReady},
 			})
 
 			got := PromotionOutcome(Result{Status: current, Report: apply.Report{NotReady: c.notReady}}, desired.Cluster{})

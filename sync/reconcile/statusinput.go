@@ -55,7 +55,7 @@ func (r Result) StatusInput() status.Input {
 	}
 
 	if verdict := r.Verdict; verdict != nil {
-		in.Hold = status.Hold{
+		in.Blocker = status.Blocker{
 			Active:  isGated(verdict),
 			Reason:  verdict.Reason,
 			Refused: verdict.Answer == rules.Refuse,

@@ -61,8 +61,8 @@ type ClusterState struct {
 
 	// NeedsPerson is true if the cluster's last reconcile could not continue its work.
 	NeedsPerson bool
-	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
-	Obstacle string
+	// Blocker explains that, or whatever else but its health keeps the cluster from proving a change.
+	Blocker string
 	// Paused is true if that obstacle is only a pause.
 	Paused bool
 	// Failed is true if the last change that has begun could not finish. Unlike NeedsPerson, it outlasts a pause and commits that

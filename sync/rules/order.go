@@ -140,9 +140,9 @@ func (c ClusterState) hasFailedWithChange() bool {
 }
 
 // isIdle reports whether the cluster's work is halted, paused, frozen or outside its window.
-func (c ClusterState) isIdle() bool { return c.NeedsPerson || c.Obstacle != "" }
+func (c ClusterState) isIdle() bool { return c.NeedsPerson || c.Blocker != "" }
 
-func (c ClusterState) describeProblem() string { return cmp.Or(c.UnhealthyReason, c.Obstacle) }
+func (c ClusterState) describeProblem() string { return cmp.Or(c.UnhealthyReason, c.Blocker) }
 
 // checkPeersObserved blocks a new change until [evaluation.checkPeerHealth] knows all peers.
 func (e evaluation) checkPeersObserved() Verdict {
@@ -229,7 +229,7 @@ func (l concurrencyLimit) check() Verdict {
 		reason = condition.Of(condition.ClustersAtWork, "most", l.description, "busy", names)
 	case interrupted >= 0:
 		other := idle[interrupted]
-		reason = condition.Of(condition.ClusterInterrupted, "most", l.description, "cluster", other.Cluster, "why", other.Obstacle)
+		reason = condition.Of(condition.ClusterInterrupted, "most", l.description, "cluster", other.Cluster, "why", other.Blocker)
 	case paused >= 0:
 		order := condition.Long{Whole: "quorate.yaml allows " + l.description + " at a time, and "}
 		reason = condition.Of(condition.OtherPaused, "order", order, "cluster", idle[paused].Cluster)

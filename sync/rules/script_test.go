@@ -136,7 +136,7 @@ func (q *Request) addOtherCluster(name, state string) error {
 	case "unhealthy":
 		o.UpToDate, o.UnhealthyReason = true, "node i-1 is not ready"
 	case "halted":
-		o.Begun, o.NeedsPerson, o.Failed, o.Obstacle = true, true, true, "the roll halted"
+		o.Begun, o.NeedsPerson, o.Failed, o.Blocker = true, true, true, "the roll halted"
 	case "busy":
 		o.Begun, o.UpToDate, o.Slot = true, true, OrdinarySlot
 	case "rolling":

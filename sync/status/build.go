@@ -70,7 +70,7 @@ func (in Input) withRestoreFirst() Input {
 	case in.RestoreRequested && in.isPaused():
 		in.Report.Paused = in.Pause
 	case !in.RestoreRequested && in.State.HasControlPlane():
-		in.Hold = Hold{}
+		in.Blocker = Blocker{}
 	}
 	return in
 }
@@ -94,9 +94,9 @@ func (in Input) classifySync(s Status) Sync {
 		return Failed
 	case why.Is(condition.Paused), in.isPaused() && in.Report.Superseded:
 		return Paused
-	case in.isBlocking(why), in.Hold.Refused:
+	case in.isBlocking(why), in.Blocker.Refused:
 		return Blocked
-	case in.Hold.Active, in.isUnreachable(), why.Is(condition.ChangesToCome):
+	case in.Blocker.Active, in.isUnreachable(), why.Is(condition.ChangesToCome):
 		return Waiting
 	case s.Applied:
 		return Synced
@@ -113,7 +113,7 @@ func (in Input) isBlocking(c condition.Condition) bool {
 	switch {
 	case !c.NeedsPerson(), c.Is(condition.Paused):
 		return false
-	case in.Hold.Active && c.Is(in.Hold.Reason.MessageID):
+	case in.Blocker.Active && c.Is(in.Blocker.Reason.MessageID):
 		return true
 	case in.isRollingBack(), in.Report.Superseded:
 		return false // a halt blocks only after the rollback, and only if no fix is pending

@@ -28,8 +28,8 @@ func (in Input) listConditions() []condition.Condition {
 			all = append(all, halt.Reason)
 		}
 	}
-	if in.Hold.Active {
-		all = append(all, in.Hold.Reason)
+	if in.Blocker.Active {
+		all = append(all, in.Blocker.Reason)
 	}
 
 	warnings := append(slices.Clip(in.Warnings), in.Drift.Reported)
@@ -126,8 +126,8 @@ func (in Input) mainReason() condition.Condition {
 		return in.StaleRead
 	case in.isRefused():
 		return in.Refusals[0]
-	case in.Hold.Active && in.Report.State() != apply.Failed:
-		why = in.holdReason()
+	case in.Blocker.Active && in.Report.State() != apply.Failed:
+		why = in.explainBlocker()
 	case in.hasOnlyBlockedWork():
 		return in.Plan.Blocked[0]
 	case in.Report.State() == apply.Done && in.ExternalWait.IsSet():
@@ -141,10 +141,10 @@ func (in Input) mainReason() condition.Condition {
 	return why
 }
 
-// holdReason returns why the rules or a missing confirmation block the plan. It adds a note if the commit only loosens
+// explainBlocker returns why the rules or a missing confirmation block the plan. It adds a note if the commit only loosens
 // the limits on rollouts and repairs, and the reason for the first repair, if there is one.
-func (in Input) holdReason() condition.Condition {
-	why := in.Hold.Reason
+func (in Input) explainBlocker() condition.Condition {
+	why := in.Blocker.Reason
 	if in.Plan.Empty() && in.Plan.HasRelaxedSettings() {
 		why = why.Suffix("; the commit relaxes the limits on rollouts and repairs")
 	}

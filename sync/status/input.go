@@ -38,7 +38,7 @@ type Input struct {
 	// AppliesPlan is set if the plan was applied. Otherwise Pause or Hold may give the reason.
 	AppliesPlan bool
 	Pause       condition.Condition
-	Hold        Hold
+	Blocker     Blocker
 	// Outlook is what the manifests wait for, also if a remedy is applied ahead of them.
 	Outlook Outlook
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
@@ -63,9 +63,9 @@ type Input struct {
 	Summary string
 }
 
-// A Hold says that the repository's rules, or a missing confirmation by a user, block the plan. The zero value blocks
+// A Blocker says that the repository's rules, or a missing confirmation by a user, block the plan. The zero value blocks
 // nothing.
-type Hold struct {
+type Blocker struct {
 	Active bool
 	Reason condition.Condition
 	// Refused means that waiting does not end the hold.
@@ -100,7 +100,7 @@ func (in Input) isPaused() bool { return in.Pause.IsSet() && !in.hasFailure() &&
 
 // isPlanDone reports whether nothing is left to change, regardless of the cluster's health.
 func (in Input) isPlanDone() bool {
-	if in.hasFailure() || in.Hold.Active || in.isRefused() {
+	if in.hasFailure() || in.Blocker.Active || in.isRefused() {
 		return false
 	}
 	return in.Plan.Empty() && len(in.Plan.Blocked) == 0 && in.Plan.UpgradeStep.IsLast()
@@ -111,7 +111,7 @@ func (in Input) isApplied() bool { return in.isPlanDone() && in.Report.State() =
 
 // hasOnlyBlockedWork reports whether the only work left is that of [diff.Plan.Blocked].
 func (in Input) hasOnlyBlockedWork() bool {
-	if in.hasFailure() || in.Hold.Active {
+	if in.hasFailure() || in.Blocker.Active {
 		return false
 	}
 	return len(in.Plan.Blocked) > 0 && in.Plan.Empty() && in.Report.State() == apply.Done
@@ -144,7 +144,7 @@ func (in Input) isInFlight() bool {
 		return !slices.ContainsFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.Err != nil })
 	case in.isIdle(), in.hasFailure(), in.Report.State() == apply.Failed:
 		return false
-	case in.Hold.Active, in.isPaused():
+	case in.Blocker.Active, in.isPaused():
 		return in.isFinishingWork()
 	}
 	return true

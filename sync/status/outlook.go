@@ -10,16 +10,16 @@ import (
 type Outlook struct {
 	rules.Outlook
 	// Exempt is the part of the change that waits for no window, freeze or earlier environment, if there is one.
-	Exempt Remedy `json:"exempt,omitempty"`
+	Exempt ExemptPart `json:"exempt,omitempty"`
 }
 
-// A Remedy is a part of a change that may go ahead of the rest.
-type Remedy string
+// A ExemptPart is a part of a change that may go ahead of the rest.
+type ExemptPart string
 
 // The values of [Remedy].
 const (
-	RemedyRevert  Remedy = "revert"
-	RemedyRestore Remedy = "restore"
+	ExemptRevert  ExemptPart = "revert"
+	ExemptRestore ExemptPart = "restore"
 )
 
 // Describe returns the outlook in whole sentences, or "" if no change waits. It leaves out an earliest start that has passed,

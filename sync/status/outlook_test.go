@@ -15,7 +15,7 @@ func TestOutlook(t *testing.T) {
 	for name, c := range map[string]struct {
 		in       Input
 		earliest time.Time
-		exempt   Remedy
+		exempt   ExemptPart
 		want     string
 	}{
 		"the start is to come": {
@@ -30,7 +30,7 @@ func TestOutlook(t *testing.T) {
 		},
 		"a revert goes ahead of the rest": {
 			in:     waitingFor(condition.InstanceReplaced),
-			exempt: RemedyRevert,
+			exempt: ExemptRevert,
 			want:   waits + " The revert waits for no window, freeze or earlier environment.",
 		},
 		"a halted change does not start when the window opens": {

@@ -104,8 +104,8 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Requeue:  in.decideRequeue(),
 		Rest:     in.Report.Rollout.Rest,
 		PlanDone: in.isPlanDone(),
-		Gated:    in.Hold.Active,
-		Refused:  in.isRefused() || in.Hold.Refused,
+		Gated:    in.Blocker.Active,
+		Refused:  in.isRefused() || in.Blocker.Refused,
 		Stuck:    in.isStuck(),
 		Halts:    slices.ContainsFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.Acted && r.Verb == action.VerbHalt }),
 		Observed: !in.hasFailure() || in.State.Topology.Len() > 0,
@@ -120,7 +120,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		CorrectedDrift: in.Drift.Corrected,
 	}
 	if reconcile.Requeue == RequeueNever && !in.isIdle() {
-		reconcile.RequeueAt = in.Hold.Until
+		reconcile.RequeueAt = in.Blocker.Until
 	}
 
 	for _, wait := range in.Report.WaitReasons() {

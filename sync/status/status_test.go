@@ -41,7 +41,7 @@ func haltedWith(code condition.MessageID, retryID string) Input {
 func blockedBy(code condition.MessageID, refused bool) Input {
 	in := waitingFor(code)
 	in.Report.Paused = conditionOf(code)
-	in.Hold = Hold{Active: true, Reason: conditionOf(code), Refused: refused}
+	in.Blocker = Blocker{Active: true, Reason: conditionOf(code), Refused: refused}
 	return in
 }
 

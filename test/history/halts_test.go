@@ -92,7 +92,7 @@ func (c *cluster) failsOnlyOnNewNodes(g *group) bool {
 // keepsHarmfulTemplate finds a group in which each lost node would cost the application more pods.
 func keepsHarmfulTemplate(c *cluster, g *group) string {
 	isOwnRollout := g.switchedBy == byQuorate && g.Launches == c.operator.wanted(g) && !c.operator.head().Groups[g.name].Held
-	if !isOwnRollout || !c.failsOnlyOnNewNodes(g) || !c.hasWayBack(g) || !c.mayAct() || !c.isAPIUp() {
+	if !isOwnRollout || !c.failsOnlyOnNewNodes(g) || !c.canRollBack(g) || !c.mayAct() || !c.isAPIUp() {
 		return ""
 	}
 	return g.name + " still launches the template on which the application crashes"

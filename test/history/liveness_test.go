@@ -38,8 +38,8 @@ func withholdsCapacity(c *cluster, g *group) string {
 
 // staysBroken is about the control plane. A worker that hangs after it has joined is left to the operator.
 func staysBroken(c *cluster, i *instance) string {
-	hasWayBack := c.operator.isGood(i.group.Launches) && c.faults.noCapacity == ""
-	if !i.isControlPlane() || !i.isOff || !i.stays() || !hasWayBack || !c.isSpare(i) {
+	canRollBack := c.operator.isGood(i.group.Launches) && c.faults.noCapacity == ""
+	if !i.isControlPlane() || !i.isOff || !i.stays() || !canRollBack || !c.isSpare(i) {
 		return ""
 	}
 
@@ -85,8 +85,8 @@ func (c *cluster) isUpgrading(g *group) bool {
 	return slices.ContainsFunc(since, func(later *commit) bool { return later.Cluster.Version != since[0].Cluster.Version })
 }
 
-// hasWayBack reports whether Quorate can give the group a template that has worked.
-func (c *cluster) hasWayBack(g *group) bool {
+// canRollBack reports whether Quorate can give the group a template that has worked.
+func (c *cluster) canRollBack(g *group) bool {
 	isIrreversible := isControlPlane(g.name) && c.isUpgrading(g)
 	return c.operator.isGood(g.settled) && !isIrreversible && !c.isExcused(forgotten, g.name)
 }
@@ -94,7 +94,7 @@ func (c *cluster) hasWayBack(g *group) bool {
 // keepsFailedTemplate finds a halted group that still launches what has failed, although it has a way back.
 func keepsFailedTemplate(c *cluster, g *group) string {
 	hasFailed := g.Tags[haltTag] != "" && !slices.Contains(goodTypes, g.Launches.Type) && !g.proven[g.Launches]
-	if !hasFailed || !c.hasWayBack(g) || !c.mayAct() || g.switchedBy == byWorld {
+	if !hasFailed || !c.canRollBack(g) || !c.mayAct() || g.switchedBy == byWorld {
 		return ""
 	}
 	return fmt.Sprintf("the rollout has halted, and %s still launches %s", g.name, g.Launches.Type)
