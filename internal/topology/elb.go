@@ -1,9 +1,87 @@
 package topology
 
 import (
+	"fmt"
 	"strings"
 	"time"
 )
+
+// LoadBalancer is a network load balancer.
+type LoadBalancer struct {
+	// Name is the Name tag, "api.CLUSTER", which identifies the load balancer.
+	Name string `json:"name"`
+	// AWSName is the load balancer's name in AWS, which kops derives from the cluster name ([LoadBalancerName]).
+	AWSName  string `json:"awsName"`
+	Internal bool   `json:"internal"`
+	// Subnets is sorted by subnet.
+	Subnets        []SubnetMapping `json:"subnets"`
+	SecurityGroups []Ref           `json:"securityGroups"` // sorted
+	CrossZone      bool            `json:"crossZone"`
+	// AccessLog is zero if logging is off. AWS only logs the traffic of TLS listeners.
+	AccessLog AccessLog `json:"accessLog,omitzero"`
+	// AddressType is "ipv4" or "dualstack".
+	AddressType string    `json:"addressType"`
+	Tags        Tags      `json:"tags"`
+	Ownership   Ownership `json:"ownership"`
+}
+
+// SubnetMapping puts a node of the load balancer into a subnet.
+type SubnetMapping struct {
+	Subnet Ref `json:"subnet"`
+	// PrivateIPv4 is a fixed address of an internal load balancer, or empty.
+	PrivateIPv4 string `json:"privateIPv4,omitempty"`
+	// Allocation is the Elastic IP of an internet-facing load balancer, or zero.
+	Allocation Ref `json:"allocation,omitzero"`
+}
+
+func (l LoadBalancer) Ref() Ref { return Ref{Kind: KindLoadBalancer, Name: l.Name} }
+
+// Listener is a port of a load balancer that forwards to one target group.
+type Listener struct {
+	LoadBalancer Ref `json:"loadBalancer"`
+	Port         int `json:"port"`
+	// Protocol is TCP or TLS.
+	Protocol    string `json:"protocol"`
+	TargetGroup Ref    `json:"targetGroup,omitzero"`
+	// Certificate is an ACM ARN and SSLPolicy a policy name; both are for TLS only.
+	Certificate string    `json:"certificate,omitempty"`
+	SSLPolicy   string    `json:"sslPolicy,omitempty"`
+	Ownership   Ownership `json:"ownership"`
+}
+
+// Ref identifies the listener by load balancer name and port, a combination that is unique in AWS.
+func (l Listener) Ref() Ref {
+	return Ref{Kind: KindListener, Name: fmt.Sprintf("%s:%d", l.LoadBalancer.Name, l.Port)}
+}
+
+// TargetGroup is the target group of a listener. Auto Scaling groups register their instances with it.
+type TargetGroup struct {
+	// Name is the Name tag, shortened and hashed by kops's rule. It is also the AWS name, unless there is a [TagRevision].
+	Name     string `json:"name"`
+	VPC      Ref    `json:"vpc"`
+	Port     int    `json:"port"`
+	Protocol string `json:"protocol"`
+
+	// HealthProtocol is TCP or HTTPS; HealthPath is empty for TCP.
+	HealthProtocol string `json:"healthProtocol"`
+	HealthPath     string `json:"healthPath,omitempty"`
+	// HealthInterval is in seconds.
+	HealthInterval     int `json:"healthInterval"`
+	HealthyThreshold   int `json:"healthyThreshold"`
+	UnhealthyThreshold int `json:"unhealthyThreshold"`
+
+	// DeregistrationDelay is in seconds.
+	DeregistrationDelay   int       `json:"deregistrationDelay"`
+	ConnectionTermination bool      `json:"connectionTermination"`
+	Tags                  Tags      `json:"tags"`
+	Ownership             Ownership `json:"ownership"`
+}
+
+func (g TargetGroup) Ref() Ref { return Ref{Kind: KindTargetGroup, Name: g.Name} }
+
+// TagRevision is set by kops on a network load balancer that replaces another, and on its target groups. Its value is in Unix
+// seconds. kops 1.29 replaced every older one, to give it a security group.
+const TagRevision = "kops.k8s.io/revision"
 
 // ClassicELB is a Classic load balancer, which older versions of kops put in front of the API servers. Quorate replaces it with
 // a network load balancer when the manifest asks for one.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -96,4 +97,52 @@ func convertBlockDevices(b *block, group groupSpec) (devices []topology.BlockDev
 		slices.SortFunc(devices[1:], func(a, b topology.BlockDevice) int { return cmp.Compare(a.Device, b.Device) })
 	}
 	return devices
+}
+
+func convertKeyPair(b *block) topology.Resource {
+	words := strings.Fields(b.fileAttr("public_key"))
+	withoutComment := words[:min(2, len(words))]
+
+	// A key pair that spec.sshKeyName names is shared. Only kops's Terraform target treats it as owned by the cluster.
+	if b.resourceName() == b.Manifests.cluster.Spec.SSHKeyName {
+		b.markRead("tags")
+		return topology.KeyPair{Name: b.resourceName(), Ownership: topology.Shared}
+	}
+	return topology.KeyPair{
+		Name:      b.resourceName(),
+		PublicKey: strings.Join(withoutComment, " "),
+		Tags:      b.tags(),
+		Ownership: topology.Owned,
+	}
+}
+
+func (c *config) sharedKeyPair(name string) topology.Ref {
+	return c.addResource(topology.KeyPair{Name: name, Ownership: topology.Shared})
+}
+
+// convertVolume converts an etcd volume. kops's etcd tag has the value MEMBER/MEMBER,MEMBER,…: the volume's own member, and then
+// all members.
+func convertVolume(b *block) topology.Resource {
+	volume := topology.Volume{
+		Name:       b.resourceName(),
+		Zone:       b.stringAttr("availability_zone"),
+		Type:       b.stringAttr("type"),
+		SizeGiB:    b.intAttr("size"),
+		IOPS:       b.intAttr("iops"),
+		Throughput: b.intAttr("throughput"),
+		Encrypted:  b.boolAttr("encrypted"),
+		KMSKey:     b.stringAttr("kms_key_id"),
+		Tags:       b.tags(),
+		Ownership:  topology.Owned,
+	}
+
+	for key, value := range volume.Tags {
+		if etcd, isEtcdTag := strings.CutPrefix(key, topology.TagEtcdPrefix); isEtcdTag {
+			member, members, _ := strings.Cut(value, "/")
+			volume.EtcdCluster = etcd
+			volume.Member = member
+			volume.Members = sortedCopy(strings.Split(members, ","))
+		}
+	}
+	return volume
 }

@@ -55,3 +55,26 @@ func (b *block) canonicalPolicy(attribute, document string) string {
 	}
 	return policy
 }
+
+func convertInstanceProfile(b *block) topology.Resource {
+	return topology.InstanceProfile{
+		Name:      b.resourceName(),
+		Role:      b.refAttr("role", nil),
+		Tags:      b.tags(),
+		Ownership: topology.Owned,
+	}
+}
+
+func (c *config) sharedInstanceProfile(name string) topology.Ref {
+	return c.addResource(topology.InstanceProfile{Name: name, Ownership: topology.Shared})
+}
+
+func convertOIDCProvider(b *block) topology.Resource {
+	return topology.OIDCProvider{
+		Issuer:      b.stringAttr("url"),
+		ClientIDs:   sortedCopy(b.stringsAttr("client_id_list")),
+		Thumbprints: sortedCopy(b.stringsAttr("thumbprint_list")),
+		Tags:        b.tags(),
+		Ownership:   topology.Owned,
+	}
+}

@@ -3,6 +3,7 @@ package topology
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -89,3 +90,42 @@ func canonicalList(list []any, key string) any {
 	slices.SortFunc(list, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	return list
 }
+
+// InstanceProfile is an IAM instance profile.
+type InstanceProfile struct {
+	// Name is the profile's name, also for a shared one: an existing profile that the cluster does not own.
+	Name string `json:"name"`
+	// Role is the profile's IAM role. For a shared profile, it is the role's AWS name ([Given]) if the profile was read from AWS,
+	// and zero if it comes from the manifests.
+	Role      Ref       `json:"role,omitzero"`
+	Tags      Tags      `json:"tags"`
+	Ownership Ownership `json:"ownership"`
+}
+
+func (p InstanceProfile) Ref() Ref { return Ref{Kind: KindInstanceProfile, Name: p.Name} }
+
+// OIDCProvider makes IAM trust the tokens that a cluster issues to its service accounts.
+type OIDCProvider struct {
+	// Issuer is the HTTPS URL in the tokens' issuer claim.
+	Issuer string `json:"issuer"`
+	// ClientIDs are the allowed token audiences, sorted.
+	ClientIDs []string `json:"clientIDs"`
+	// Thumbprints are SHA-1 fingerprints of the issuer's certificate authorities, in
+	// lower-case hexadecimal, sorted.
+	Thumbprints []string  `json:"thumbprints"`
+	Tags        Tags      `json:"tags"`
+	Ownership   Ownership `json:"ownership"`
+}
+
+// OIDCProviderRef returns the reference for an issuer's provider. Its name is the issuer URL without the scheme, as in the
+// provider's ARN.
+func OIDCProviderRef(issuer string) Ref {
+	return Ref{Kind: KindOIDCProvider, Name: strings.TrimPrefix(issuer, "https://")}
+}
+
+func (p OIDCProvider) Ref() Ref { return OIDCProviderRef(p.Issuer) }
+
+var s3Region = regexp.MustCompile(`\b(s3\.(?:dualstack\.)?)[a-z0-9-]+(\.amazonaws\.)`)
+
+// WithWildcardRegion replaces the region in an S3 issuer URL with *, because a manifest does not specify a bucket's region.
+func WithWildcardRegion(issuer string) string { return s3Region.ReplaceAllString(issuer, "$1*$2") }

@@ -106,3 +106,14 @@ type quantityRange struct{ Min, Max resource.Quantity }
 func (r quantityRange) toBounds(unit resource.Scale) topology.Bounds {
 	return topology.Bounds{Min: int(r.Min.ScaledValue(unit)), Max: int(r.Max.ScaledValue(unit))}
 }
+
+func convertLifecycleHook(b *block) topology.Resource {
+	return topology.LifecycleHook{
+		Name:          b.resourceName(),
+		Group:         b.refAttr("autoscaling_group_name", nil),
+		Transition:    b.stringAttr("lifecycle_transition"),
+		DefaultResult: b.stringAttr("default_result"),
+		Heartbeat:     b.intAttr("heartbeat_timeout"),
+		Ownership:     topology.Owned,
+	}
+}
