@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/lists"
 )
 
 // annotationPrefix is the prefix of Quorate's annotations. Annotations with other prefixes are ignored.
@@ -256,10 +257,10 @@ var (
 // For example, the end of quorate.dev/prune: "false" deletes whatever earlier commits have left behind. It returns "" if there is none.
 func FindEditedInstruction(before, after Cluster) string {
 	old, edited := before.Annotations(), after.Annotations()
+	owners := lists.UnionKeys(old, edited)
 	for _, name := range slices.Sorted(maps.Keys(clusterAnnotations)) {
 		key := annotationPrefix + name
 		differs := func(owner string) bool { return old[owner][key] != edited[owner][key] }
-		owners := slices.AppendSeq(slices.Collect(maps.Keys(old)), maps.Keys(edited))
 
 		if clusterAnnotations[name].actsOnAWS && slices.ContainsFunc(owners, differs) {
 			return key

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/lists"
 )
 
 // maxCorrectionRounds limits how often the files are decoded again. A misspelt key hides those below it until the next round.
@@ -228,12 +229,6 @@ func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (fieldErro
 		return nil, nil, err
 	}
 
-	for _, p := range problems {
-		if isError(p) {
-			fieldErrors = append(fieldErrors, p)
-		} else {
-			warnings = append(warnings, p)
-		}
-	}
+	fieldErrors, warnings = lists.Partition(problems, isError)
 	return fieldErrors, warnings, nil
 }

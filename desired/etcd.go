@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/robfig/cron/v3"
+
+	"github.com/quorate/quorate/internal/lists"
 )
 
 const (
@@ -153,8 +155,7 @@ var volumeID = regexp.MustCompile(`^vol-[0-9a-f]+$`)
 // validateVolumeIDs accepts only IDs, not names. The new volume gets the name of the old one, and would be replaced again.
 func validateVolumeIDs(_ manifest, value string) string {
 	ids := splitList(value)
-	hasInvalidID := slices.ContainsFunc(ids, func(id string) bool { return !volumeID.MatchString(id) })
-	if len(ids) > 0 && !hasInvalidID {
+	if len(ids) > 0 && lists.Every(ids, volumeID.MatchString) {
 		return ""
 	}
 	return strconv.Quote(value) + " is not a list of volume IDs such as vol-0a1b2c3d; " +
@@ -178,10 +179,7 @@ func parseVerifyInterval(value string) time.Duration {
 		return defaultVerifyInterval
 	}
 
-	interval, err := time.ParseDuration(value)
-	if err != nil {
-		return 0
-	}
+	interval, _ := time.ParseDuration(value) // zero if it is malformed
 	if interval < minVerifyInterval {
 		return 0
 	}

@@ -113,7 +113,7 @@ const (
 // ParseLifecycleOverrides parses entries such as IAMRole=Ignore or SecurityGroup/nodes.*=Ignore, separated by commas or white
 // space. It returns the valid entries, and one message for each invalid entry.
 func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverrides, problems []string) {
-	tasks := slices.Collect(topology.TaskNames())
+	tasks := topology.TaskNames()
 	var lifecycles []string
 	for _, l := range topology.Lifecycles() {
 		lifecycles = append(lifecycles, string(l))

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -280,24 +282,17 @@ func maxPriceRule(m manifest, r *report) {
 		if group.Spec.MaxPrice == "" || group.UsesKarpenter() {
 			continue
 		}
-		if !isPrice(group.Spec.MaxPrice) {
+		price, err := strconv.ParseFloat(group.Spec.MaxPrice, 64)
+		if isPrice := err == nil && price > 0; !isPrice {
 			r.errorf(group.Source, "spec.maxPrice", `%q is not a price; write US dollars per hour, such as "0.10"`, group.Spec.MaxPrice)
 		}
 	}
 }
 
-func isPrice(text string) bool {
-	price, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return false
-	}
-	return price > 0
-}
-
 // minSizeRule rejects a negative size, towards which Quorate would drain nodes before AWS sees it.
 func minSizeRule(m manifest, r *report) {
 	for _, g := range m.groups {
-		if minSize := intOrDefault(g.Spec.MinSize, 0); minSize < 0 {
+		if minSize := ptr.Deref(g.Spec.MinSize, 0); minSize < 0 {
 			r.errorf(g.Source, "spec.minSize", "group %s has minSize %d; use 0 or more", g.Name(), minSize)
 		}
 	}

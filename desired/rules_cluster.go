@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/lists"
 )
 
 var (
@@ -29,9 +30,8 @@ func clusterNameRule(m manifest, r *report) {
 		return // checkOwners has reported it
 	}
 
-	hasInvalidLabel := slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return !dnsLabel.MatchString(label) })
 	switch {
-	case hasInvalidLabel:
+	case !lists.Every(strings.Split(name, "."), dnsLabel.MatchString):
 		r.errorf(m.Source, path, "%q is not a DNS name; use lower-case letters, digits, dashes and dots", name)
 	case len(name) > maxClusterName:
 		r.errorf(m.Source, path,
@@ -283,8 +283,7 @@ func (m manifest) isSafeForKops() bool {
 	// kops downloads from a kubernetesVersion that is a URL.
 	names = append(names, m.Spec.KubernetesVersion)
 
-	hasUnsafeName := slices.ContainsFunc(names, func(name string) bool { return !isPathSegment(name) })
-	return len(r.problems) == 0 && !hasUnsafeName
+	return len(r.problems) == 0 && lists.Every(names, isPathSegment)
 }
 
 func isPathSegment(name string) bool {

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/lists"
 )
 
 // groupNameSyntax matches valid instance group names. The name is used as a path in the state store, as a node label, and in
@@ -66,8 +69,8 @@ func controlPlaneRule(m manifest, r *report) {
 
 // checkControlPlaneSize requires a control-plane group of a running cluster to have exactly one instance.
 func checkControlPlaneSize(group kopsspec.InstanceGroup, r *report) {
-	minSize := intOrDefault(group.Spec.MinSize, 1)
-	maxSize := intOrDefault(group.Spec.MaxSize, 1)
+	minSize := ptr.Deref(group.Spec.MinSize, 1)
+	maxSize := ptr.Deref(group.Spec.MaxSize, 1)
 
 	switch {
 	case isScaledToZero(group):
@@ -105,7 +108,7 @@ func controlPlaneTerminationRule(m manifest, r *report) {
 // size covers it.
 func usesSpotInstances(g kopsspec.InstanceGroup) bool {
 	if policy := g.Spec.MixedInstancesPolicy; policy != nil {
-		return policy.OnDemandBase == 0 && intOrDefault(policy.OnDemandAboveBase, 100) < 100
+		return policy.OnDemandBase == 0 && ptr.Deref(policy.OnDemandAboveBase, 100) < 100
 	}
 	return g.Spec.MaxPrice != ""
 }
@@ -178,13 +181,6 @@ func suspendRule(m manifest, r *report) {
 	}
 }
 
-func intOrDefault(n *int, fallback int) int {
-	if n == nil {
-		return fallback
-	}
-	return *n
-}
-
 // scalingRoleRule rejects a CPU target on control-plane groups and Karpenter groups.
 func scalingRoleRule(m manifest, r *report) {
 	for _, group := range m.groups {
@@ -216,8 +212,8 @@ func scalingRangeRule(m manifest, r *report) {
 			defaultSize = 1
 		}
 
-		minSize := intOrDefault(group.Spec.MinSize, defaultSize)
-		maxSize := intOrDefault(group.Spec.MaxSize, defaultSize)
+		minSize := ptr.Deref(group.Spec.MinSize, defaultSize)
+		maxSize := ptr.Deref(group.Spec.MaxSize, defaultSize)
 		if minSize == maxSize {
 			r.warnf(group.Source, annotationPath(cpuTarget),
 				"minSize and maxSize are both %d, so the group cannot scale on CPU; raise maxSize",
@@ -231,13 +227,13 @@ func scalingRangeRule(m manifest, r *report) {
 const AllowDowntime = annotationPrefix + allowDowntime
 
 func isScaledToZero(g kopsspec.InstanceGroup) bool {
-	return intOrDefault(g.Spec.MinSize, 1) == 0 && intOrDefault(g.Spec.MaxSize, 1) == 0
+	return ptr.Deref(g.Spec.MinSize, 1) == 0 && ptr.Deref(g.Spec.MaxSize, 1) == 0
 }
 
 // isStopped reports whether every control-plane group is scaled to zero. stopRule checks the other conditions of a stop.
 func (m manifest) isStopped() bool {
 	groups := m.controlPlaneGroups()
-	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g kopsspec.InstanceGroup) bool { return !isScaledToZero(g) })
+	return len(groups) > 0 && lists.Every(groups, isScaledToZero)
 }
 
 // allowsDowntime reports whether g is a control-plane group with quorate.dev/allow-downtime on itself or on the Cluster.
@@ -273,7 +269,7 @@ func stopRule(m manifest, r *report) {
 
 	for _, group := range m.groups {
 		isNode := group.Role() == kopsspec.Node || group.Role() == kopsspec.APIServer
-		if isNode && !group.UsesKarpenter() && intOrDefault(group.Spec.MinSize, 1) != 0 {
+		if isNode && !group.UsesKarpenter() && ptr.Deref(group.Spec.MinSize, 1) != 0 {
 			r.errorf(group.Source, "spec.minSize",
 				"the control plane is at zero, and group %s cannot run without it; write minSize: 0 and maxSize: 0",
 				group.Name())

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -166,7 +167,7 @@ func (c Cluster) CheckTags(have topology.Topology) []Problem {
 
 	var r report
 	for tag, readers := range refusals {
-		added := slices.DeleteFunc(slices.Clone(readers), func(reader string) bool { return slices.Contains(applied[tag], reader) })
+		added := lists.Subtract(readers, applied[tag])
 		if len(added) > 0 {
 			r.errorf(c.manifest.Source, tag.path(), "%s", tag.describe(added))
 		} else {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/cidr"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -102,12 +103,11 @@ func (m manifest) sketchExistingNetwork() rendering.Network {
 			continue
 		}
 
-		cidr := subnet.CIDR
-		if cidr == "" && len(free) > 0 {
-			cidr = free[0].String()
+		if subnet.CIDR == "" && len(free) > 0 {
+			subnet.CIDR = free[0].String()
 			free = free[1:]
 		}
-		network.Subnets = append(network.Subnets, rendering.Subnet{ID: subnet.ID, Zone: subnet.Zone, CIDR: cidr})
+		network.Subnets = append(network.Subnets, rendering.Subnet{ID: subnet.ID, Zone: subnet.Zone, CIDR: subnet.CIDR})
 	}
 	return network
 }
@@ -124,8 +124,8 @@ func (m manifest) placeholderNetwork() string {
 	var network netip.Prefix
 	for _, spec := range m.Spec.Subnets {
 		subnet := parseCIDR(spec.CIDR)
-		isInAdditionalCIDR := slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(cidr string) bool {
-			return parseCIDR(cidr).Overlaps(subnet)
+		isInAdditionalCIDR := slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(text string) bool {
+			return parseCIDR(text).Overlaps(subnet)
 		})
 		if subnet.Addr().Is4() && !isInAdditionalCIDR {
 			network = widenToContain(cmp.Or(network, subnet), subnet)
@@ -157,7 +157,7 @@ func (c Cluster) HidePlaceholders(text string) string {
 	vpcCIDR := parseCIDR(network.CIDR)
 
 	return ipv4Range.ReplaceAllStringFunc(text, func(found string) string {
-		isDerived := m.Spec.NetworkCIDR == "" && containsPrefix(vpcCIDR, parseCIDR(found))
+		isDerived := m.Spec.NetworkCIDR == "" && cidr.Contains(vpcCIDR, parseCIDR(found))
 		isSubnet := slices.ContainsFunc(network.Subnets, func(s rendering.Subnet) bool { return s.CIDR == found })
 		if !slices.Contains(inManifests, found) && (isDerived || isSubnet) {
 			return "(read from AWS)"
@@ -166,26 +166,22 @@ func (c Cluster) HidePlaceholders(text string) string {
 	})
 }
 
-func containsPrefix(outer, inner netip.Prefix) bool {
-	return outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
-}
-
 // minVPCPrefixLength is the prefix length of the largest IPv4 CIDR that AWS allows for a VPC.
 const minVPCPrefixLength = 16
 
 // widenToContain widens network until it contains subnet, or has the largest size that AWS allows for a VPC.
 func widenToContain(network, subnet netip.Prefix) netip.Prefix {
-	for network.Bits() > minVPCPrefixLength && !containsPrefix(network, subnet) {
+	for network.Bits() > minVPCPrefixLength && !cidr.Contains(network, subnet) {
 		network = netip.PrefixFrom(network.Addr(), network.Bits()-1).Masked()
 	}
 	return network
 }
 
 // splitCIDR splits an IPv4 CIDR into 64 equal parts. It returns nil if the CIDR is invalid, IPv6 or too small.
-func splitCIDR(cidr string) []netip.Prefix {
+func splitCIDR(text string) []netip.Prefix {
 	const extraBits = 6
 
-	whole := parseCIDR(cidr)
+	whole := parseCIDR(text)
 	partBits := whole.Bits() + extraBits
 	if !whole.IsValid() || !whole.Addr().Is4() || partBits > 32 {
 		return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/leader"
 )
@@ -112,7 +113,7 @@ func (r *repository) awaitReadiness(ctx context.Context) {
 		}
 
 		r.service.judgeReadiness(results, excused)
-		if !r.service.health.WasReady() && !sleepUntil(ctx, time.Now().Add(pause)) {
+		if !r.service.health.WasReady() && !clock.Sleep(ctx, pause) {
 			return
 		}
 	}

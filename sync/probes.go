@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/queue"
@@ -33,11 +34,11 @@ func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
 	var probing sync.Map // the names of the clusters whose probe is queued or running
 
 	roundStart := time.Now()
-	for sleepUntil(ctx, roundStart) {
+	for clock.Sleep(ctx, time.Until(roundStart)) {
 		clusters := ctrl.set.probeTargets()
 		for i, name := range slices.Sorted(maps.Keys(clusters)) {
 			offset := interval * time.Duration(i) / time.Duration(len(clusters))
-			if !sleepUntil(ctx, roundStart.Add(offset)) {
+			if !clock.Sleep(ctx, time.Until(roundStart.Add(offset))) {
 				return
 			}
 			if _, isLate := probing.LoadOrStore(name, true); isLate {
@@ -83,15 +84,6 @@ func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster 
 		return false
 	}
 	return r.publisher.SetHealth(ctx, cluster.Name, report)
-}
-
-// sleepUntil waits until the given time. It returns false if ctx has ended.
-func sleepUntil(ctx context.Context, moment time.Time) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Until(moment)):
-	}
-	return ctx.Err() == nil
 }
 
 func laterTime(a, b time.Time) time.Time {

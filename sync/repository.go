@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/sandbox"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/audit/recording"
@@ -367,7 +367,7 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 		Rollouts:        review.Rollouts{Tracker: r.rollouts.Tracker, FindPullRequests: r.rollouts.FindPullRequests, Status: s.board.Status},
 		Rules:           func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks:       cfg.PlanForks,
-		NoSandbox:       kopsbin.CheckSandbox(),
+		NoSandbox:       sandbox.Check(),
 		MaxAge:          cfg.MaxAge,
 		Poll:            s.cfg.Schedule.Poll,
 		MaxClusters:     cfg.MaxClusters,

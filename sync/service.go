@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/sandbox"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/signature"
@@ -188,7 +188,7 @@ func (s *Service) serve(ctx context.Context) error {
 	}
 	defer unlock()
 
-	if err := kopsbin.CheckSandbox(); err != nil {
+	if err := sandbox.Check(); err != nil {
 		s.log.Warn("the sandbox for kops is not enforced, so pull requests from forks are not planned", "reason", err)
 	}
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/prices"
@@ -229,7 +230,7 @@ func (a *applier) awaitSession(ctx context.Context, open func() (*sync.Session, 
 				"quorate status shows its work; to take over, stop the service.\n",
 				printable.Duration(a.progressDeadline), held.Record)
 		}
-		sleep(ctx, a.interval)
+		clock.Sleep(ctx, a.interval)
 	}
 	return nil, errStopped
 }
@@ -322,7 +323,7 @@ func (a *applier) reconcileUntilDone(ctx context.Context, session *sync.Session,
 		}
 
 		if report.State() != apply.Done {
-			sleep(ctx, result.Status.RequeueDelay(a.interval))
+			clock.Sleep(ctx, result.Status.RequeueDelay(a.interval))
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/sync/view/web"
@@ -191,8 +192,7 @@ func (o *checkOptions) awaitHealthy(ctx context.Context, progress io.Writer, sou
 			lastPrinted = text
 		}
 
-		sleep(ctx, min(o.every, time.Until(o.deadline)))
-		if ctx.Err() != nil {
+		if !clock.Sleep(ctx, min(o.every, time.Until(o.deadline))) {
 			return nil, ctx.Err()
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/cli"
@@ -96,14 +95,6 @@ func explainAWSError(err error) error { return explainedError{cause: err} }
 // errorWithHint returns an error with the hint, if there is one, on a line of its own.
 func errorWithHint(message, hint string) error {
 	return errors.New(strings.TrimSpace(message + "\n" + hint))
-}
-
-// sleep waits for d, or until ctx is canceled.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // errProblems exits 1 without a message, for a command that has already printed its problems.

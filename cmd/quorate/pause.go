@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
@@ -151,7 +152,7 @@ func (t *pauseTarget) resumeThroughService(ctx context.Context, out io.Writer, n
 			return nil
 		}
 
-		sleep(ctx, resumePollInterval)
+		clock.Sleep(ctx, resumePollInterval)
 		if cluster, err = t.service.getCluster(ctx, name); err != nil {
 			return fmt.Errorf("cannot tell whether %s continues: %w", name, err)
 		}

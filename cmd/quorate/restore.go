@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -283,7 +284,7 @@ func (r *restoreRun) followRestore(ctx context.Context, id string) error {
 			fmt.Fprintf(r.cmd.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
 		}
 
-		sleep(ctx, r.interval)
+		clock.Sleep(ctx, r.interval)
 	}
 	return errStopped
 }

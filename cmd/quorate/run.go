@@ -147,29 +147,15 @@ func addRateLimitFlag(cmd *cobra.Command) *float64 {
 
 	cli.AddCheck(cmd, func() error {
 		if text := os.Getenv(rateLimitVariable); text != "" && !cmd.Flags().Changed(rateLimitFlag) {
-			parsed, err := parseRateLimit(text)
-			if err != nil {
-				return err
+			parsed, err := strconv.ParseFloat(text, 64)
+			if err != nil || parsed < 0 { // package cli checks only the flag for a negative number
+				return fmt.Errorf("$%s is %q: write a share such as 0.5, or 0 for no limit", rateLimitVariable, text)
 			}
 			*share = parsed
 		}
 		return checkRateLimit(*share)
 	})
 	return share
-}
-
-// parseRateLimit parses the value of the environment variable. The flag is parsed and checked like every other number.
-func parseRateLimit(text string) (float64, error) {
-	errInvalid := fmt.Errorf("$%s is %q: write a share such as 0.5, or 0 for no limit", rateLimitVariable, text)
-
-	share, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return 0, errInvalid
-	}
-	if share < 0 {
-		return 0, errInvalid
-	}
-	return share, nil
 }
 
 func checkRateLimit(share float64) error {

@@ -16,7 +16,9 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -99,7 +101,7 @@ func (o *statusOptions) run(cmd *cobra.Command, _ []string) error {
 		return fmt.Errorf("print the statuses: %w", err)
 	}
 
-	waitedInVain := o.wait > 0 && !areReady(all)
+	waitedInVain := o.wait > 0 && !lists.Every(all, isReady)
 	if waitedInVain || slices.ContainsFunc(all, isUnhealthy) {
 		return errProblems
 	}
@@ -152,10 +154,6 @@ func isReady(s status.Status) bool { return isAtRest(s) && s.Service.IsRunning()
 // isAtRest reports whether a cluster matches its manifests, and is either healthy or stopped on purpose.
 func isAtRest(s status.Status) bool {
 	return s.Sync == status.Synced && s.Health.Verdict().IsGood()
-}
-
-func areReady(all []status.Status) bool {
-	return !slices.ContainsFunc(all, func(s status.Status) bool { return !isReady(s) })
 }
 
 // isStuck reports whether waiting for a cluster is in vain. Only its service can say so: one that is starting, or that has yet to
@@ -240,11 +238,11 @@ func awaitReady(ctx context.Context, w io.Writer, observe statusSource, all []st
 			fmt.Fprintln(w, describeStuck(all[i]))
 			break
 		}
-		if areReady(all) || time.Now().After(deadline) {
+		if lists.Every(all, isReady) || time.Now().After(deadline) {
 			break
 		}
 
-		sleep(ctx, statusPollInterval)
+		clock.Sleep(ctx, statusPollInterval)
 		fresh, err := observe(ctx, io.Discard)
 
 		// A cluster that an error has dropped from the list must not count as ready.

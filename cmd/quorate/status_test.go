@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/web"
@@ -217,7 +218,7 @@ func TestStatusKeepsWaitingForAClusterThatAnErrorHasDropped(t *testing.T) {
 		rolling := status.Status{Name: "prod", Sync: status.Progressing}
 		observe := func(context.Context, io.Writer) ([]status.Status, error) { return []status.Status{ready}, errProblems }
 
-		if got := awaitReady(t.Context(), io.Discard, observe, []status.Status{ready, rolling}, time.Minute); areReady(got) {
+		if got := awaitReady(t.Context(), io.Discard, observe, []status.Status{ready, rolling}, time.Minute); lists.Every(got, isReady) {
 			t.Errorf("the wait ends with %d clusters that are all ready, want prod to stay among them", len(got))
 		}
 	})

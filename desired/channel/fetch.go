@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/netutil"
+	"github.com/quorate/quorate/internal/printable"
 )
 
 const (
@@ -132,11 +133,8 @@ func downloadChannel(ctx context.Context, client *http.Client, address string) (
 	}
 
 	response, err := client.Do(request)
-	if failure, ok := errors.AsType[*url.Error](err); ok {
-		return "", failure.Err // without the URL, which the caller adds
-	}
 	if err != nil {
-		return "", err
+		return "", printable.WithoutURL(err) // the caller adds the URL
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {

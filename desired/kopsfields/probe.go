@@ -2,6 +2,7 @@ package kopsfields
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -134,10 +135,7 @@ func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[str
 	}
 
 	if len(parseErrors) != len(documents) {
-		if runErr == nil {
-			runErr = io.ErrUnexpectedEOF
-		}
-		return nil, fmt.Errorf("kops reported on %d of %d documents: %w", len(parseErrors), len(documents), runErr)
+		return nil, fmt.Errorf("kops reported on %d of %d documents: %w", len(parseErrors), len(documents), cmp.Or(runErr, io.ErrUnexpectedEOF))
 	}
 	return parseErrors, nil
 }

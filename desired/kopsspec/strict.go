@@ -25,7 +25,7 @@ func DecodeStrict(file string, data []byte, into any) (Source, []Problem) {
 
 	expansion := expander{file: file, maxValues: maxStrictValues, ownFile: true}
 	root := expansion.expand(node, 0)
-	if expansion.problems != nil || root == nil {
+	if expansion.problems != nil {
 		return check.Source, expansion.problems
 	}
 

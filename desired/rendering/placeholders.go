@@ -146,16 +146,9 @@ func replaceInFile(text string, replacer *strings.Replacer) (string, error) {
 			return "", fmt.Errorf("decompress the user data: %w", err)
 		}
 
-		changed := replacer.Replace(plain)
-		if changed == plain {
-			continue
+		if changed := replacer.Replace(plain); changed != plain {
+			text = strings.Replace(text, match[1], compress(changed), 1)
 		}
-
-		recompressed, err := compress(changed)
-		if err != nil {
-			return "", fmt.Errorf("compress the user data: %w", err)
-		}
-		text = strings.Replace(text, match[1], recompressed, 1)
 	}
 	return text, nil
 }
@@ -176,17 +169,11 @@ func decompress(encoded string) (string, error) {
 }
 
 // compress returns text as gzip in base64. It writes, flushes and closes as kops does, so that the bytes are the same.
-func compress(text string) (string, error) {
-	var compressed bytes.Buffer
+func compress(text string) string {
+	var compressed bytes.Buffer // it accepts every write, so none of the calls can fail
 	writer := gzip.NewWriter(&compressed)
-	if _, err := io.WriteString(writer, text); err != nil {
-		return "", err
-	}
-	if err := writer.Flush(); err != nil {
-		return "", err
-	}
-	if err := writer.Close(); err != nil {
-		return "", err
-	}
-	return base64.StdEncoding.EncodeToString(compressed.Bytes()), nil
+	_, _ = io.WriteString(writer, text)
+	_ = writer.Flush()
+	_ = writer.Close()
+	return base64.StdEncoding.EncodeToString(compressed.Bytes())
 }

@@ -123,10 +123,7 @@ func (j *job) updateCluster(ctx context.Context, input updateInput) (updateOutpu
 	if task, failed := errors.AsType[taskError](err); failed {
 		return updateOutput{Problems: j.parseProblems("", task.Error())}, nil
 	}
-	if err != nil {
-		return updateOutput{}, err
-	}
-	return output, nil
+	return output, err
 }
 
 // updateOrFindProblems runs `kops update cluster`. If kops rejects the manifests, the output has the problems.

@@ -47,11 +47,9 @@ func (j *job) kopsEnvironment() map[string]string {
 	}
 
 	for name, value := range j.request.Environment {
-		if name == featureFlagsVariable {
-			continue
-		}
-
 		switch {
+		case name == featureFlagsVariable:
+			continue
 		case value != "" && envPlaceholders[name] != "":
 			env[name] = envPlaceholders[name]
 		case name == "KOPS_BASE_URL":

@@ -2,7 +2,6 @@ package terraform
 
 import (
 	"fmt"
-	"net/netip"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -182,11 +181,4 @@ func (b *block) fileAttr(name string) string {
 
 	b.reportUnsupportedValue(name)
 	return ""
-}
-
-// parsePrefix parses a CIDR and clears its host bits. It returns the zero value if text is not a CIDR, as for an attribute that
-// is not set. kops has already rejected malformed ones.
-func parsePrefix(text string) netip.Prefix {
-	p, _ := netip.ParsePrefix(text)
-	return p.Masked()
 }

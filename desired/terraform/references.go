@@ -99,7 +99,7 @@ func (b *block) resourceName() string {
 
 	switch {
 	case b.resourceType == "aws_subnet":
-		return subnetName(b)
+		return b.subnetRef(subnetSpecOf(b)).Name
 	case b.resourceType == "aws_eip":
 		return elasticIPName(b)
 	case b.resourceType == "aws_key_pair":

@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/cidr"
 	"github.com/quorate/quorate/internal/topology"
 )
 
 func convertVPC(b *block) topology.Resource {
 	vpc := topology.VPC{
 		Name:         b.resourceName(),
-		CIDR:         parsePrefix(b.stringAttr("cidr_block")),
+		CIDR:         cidr.Parse(b.stringAttr("cidr_block")),
 		AmazonIPv6:   b.boolAttr("assign_generated_ipv6_cidr_block"),
 		DNSSupport:   b.boolAttr("enable_dns_support"),
 		DNSHostnames: b.boolAttr("enable_dns_hostnames"),
@@ -45,7 +46,7 @@ func (c *config) addSharedVPC() {
 	spec := c.Manifests.cluster.Spec
 	c.addResource(topology.VPC{
 		Name:         spec.NetworkID,
-		CIDR:         parsePrefix(spec.NetworkCIDR),
+		CIDR:         cidr.Parse(spec.NetworkCIDR),
 		DNSSupport:   true,
 		DNSHostnames: true,
 		Ownership:    topology.Shared,
@@ -53,8 +54,7 @@ func (c *config) addSharedVPC() {
 }
 
 func convertVPCCIDR(b *block) topology.Resource {
-	cidr := parsePrefix(b.stringAttr("cidr_block"))
-	return topology.VPCCIDR{VPC: b.vpcAttr(), CIDR: cidr, Ownership: topology.Owned}
+	return topology.VPCCIDR{VPC: b.vpcAttr(), CIDR: cidr.Parse(b.stringAttr("cidr_block")), Ownership: topology.Owned}
 }
 
 func convertDHCPOptions(b *block) topology.Resource {
@@ -73,7 +73,7 @@ func convertSubnet(b *block) topology.Resource {
 		Name:             b.resourceName(),
 		VPC:              b.vpcAttr(),
 		Zone:             b.stringAttr("availability_zone"),
-		CIDR:             parsePrefix(b.stringAttr("cidr_block")),
+		CIDR:             cidr.Parse(b.stringAttr("cidr_block")),
 		IPv6CIDR:         spec.IPv6CIDR,
 		AssignIPv6:       b.boolAttr("assign_ipv6_address_on_creation"),
 		HostnameType:     cmp.Or(b.stringAttr("private_dns_hostname_type_on_launch"), "ip-name"),
@@ -105,8 +105,6 @@ func subnetSpecOf(b *block) subnetSpec {
 	return subnetSpec{}
 }
 
-func subnetName(b *block) string { return b.subnetRef(subnetSpecOf(b)).Name }
-
 func (c *config) subnetRef(s subnetSpec) topology.Ref {
 	return topology.Ref{Kind: topology.KindSubnet, Name: cmp.Or(s.ID, s.Name+"."+c.clusterName())}
 }
@@ -120,7 +118,7 @@ func (c *config) addSharedSubnets() {
 				Name:      subnet.ID,
 				VPC:       c.vpcRef(),
 				Zone:      subnet.Zone,
-				CIDR:      parsePrefix(subnet.CIDR),
+				CIDR:      cidr.Parse(subnet.CIDR),
 				IPv6CIDR:  subnet.IPv6CIDR,
 				Tags:      c.sharedSubnetTags(subnet),
 				Ownership: topology.Shared,
@@ -287,7 +285,7 @@ func convertRoute(b *block) topology.Route {
 		b.refAttr("transit_gateway_id", topology.Given),
 		b.refAttr("vpc_peering_connection_id", topology.Given),
 	)
-	return topology.Route{Destination: parsePrefix(destination), Target: target}
+	return topology.Route{Destination: cidr.Parse(destination), Target: target}
 }
 
 // routeTableName returns the Name tag, or else derives the name from the Terraform label. kops omits the tag in a zone whose
@@ -346,14 +344,14 @@ func (c *config) overrideTasks(id string) map[string]topology.Tags {
 
 // convertSecurityGroupRule converts a rule. It represents "all ports" as -1, as AWS reports it.
 func convertSecurityGroupRule(b *block) topology.Resource {
-	cidr := cmp.Or(b.singleItemAttr("cidr_blocks"), b.singleItemAttr("ipv6_cidr_blocks"))
+	peerCIDR := cmp.Or(b.singleItemAttr("cidr_blocks"), b.singleItemAttr("ipv6_cidr_blocks"))
 	rule := topology.SecurityGroupRule{
 		Group:      b.refAttr("security_group_id", b.sharedSecurityGroup),
 		Direction:  topology.Ingress,
 		Protocol:   b.stringAttr("protocol"),
 		FromPort:   b.intAttr("from_port"),
 		ToPort:     b.intAttr("to_port"),
-		CIDR:       parsePrefix(cidr),
+		CIDR:       cidr.Parse(peerCIDR),
 		PrefixList: b.singleItemAttr("prefix_list_ids"),
 		Peer:       b.refAttr("source_security_group_id", b.sharedSecurityGroup),
 		Ownership:  topology.Owned,
@@ -371,7 +369,7 @@ func convertSecurityGroupRule(b *block) topology.Resource {
 	}
 
 	if strings.HasPrefix(b.label, "from-") {
-		rule.Tags = ruleTags(b, rule, cidr)
+		rule.Tags = ruleTags(b, rule, peerCIDR)
 	}
 	return rule
 }
@@ -388,8 +386,8 @@ func (b *block) singleItemAttr(name string) string {
 // ruleTags returns the tags of a rule, which kops's Terraform output leaves out. kops tags each rule whose task is named from-…
 // with its group's tags and the task's name. The Terraform label has lost that name's punctuation, so this function builds the
 // candidate names and compares their labels.
-func ruleTags(b *block, rule topology.SecurityGroupRule, cidr string) topology.Tags {
-	peers := map[string]topology.Tags{cmp.Or(cidr, "0.0.0.0/0"): nil}
+func ruleTags(b *block, rule topology.SecurityGroupRule, peerCIDR string) topology.Tags {
+	peers := map[string]topology.Tags{cmp.Or(peerCIDR, "0.0.0.0/0"): nil}
 	if !rule.Peer.IsZero() {
 		peers = b.groupTasks("source_security_group_id")
 	}

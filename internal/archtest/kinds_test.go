@@ -6,22 +6,58 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// stages are the packages that have a file named after each resource kind. If table is set, the package also has a row for
-// each kind in its kinds.go.
+// stages are the packages that have code for each resource kind. It is in a file named after the kind or, if byService is set,
+// in the one that [serviceFiles] names. If table is set, the package also has a row for each kind in its kinds.go.
 var stages = []struct {
-	dir   string
-	table bool
+	dir              string
+	byService, table bool
 }{
-	{"internal/topology", false},
-	{"desired/terraform", false},
-	{"actual/discovery", true},
-	{"diff", true},
-	{"sim/awssim", false},
-	{"apply/resource", true},
+	{dir: "internal/topology", byService: true},
+	{dir: "desired/terraform", byService: true},
+	{dir: "actual/discovery", table: true},
+	{dir: "diff", byService: true, table: true},
+	{dir: "sim/awssim"},
+	{dir: "apply/resource", table: true},
+}
+
+// serviceFiles lists the kinds that share each file.
+var serviceFiles = map[string][]string{
+	"autoscaling.go": {"AutoScalingGroup", "LifecycleHook", "ScalingPolicy"},
+	"ec2.go":         {"LaunchTemplate", "KeyPair", "Volume"},
+	"elb.go":         {"LoadBalancer", "Listener", "TargetGroup", "ClassicELB"},
+	"events.go":      {"Queue", "EventRule", "Alarm"},
+	"iam.go":         {"IAMRole", "InstanceProfile", "OIDCProvider"},
+	"route53.go":     {"DNSRecord", "ZoneAssociation"},
+	"s3.go":          {"StoreFile", "StoreSecret"},
+	"vpc.go": {
+		"VPC", "VPCCIDR", "DHCPOptions", "Subnet", "InternetGateway", "EgressOnlyGateway", "ElasticIP", "NATGateway", "RouteTable",
+		"SecurityGroup", "SecurityGroupRule",
+	},
+}
+
+// checkServiceFile fails unless the file of a kind's AWS service names the kind.
+func checkServiceFile(t *testing.T, dir, kind string) {
+	t.Helper()
+	for name, kinds := range serviceFiles {
+		if !slices.Contains(kinds, kind) {
+			continue
+		}
+
+		text, err := os.ReadFile(filepath.Join(root, dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(strings.ToLower(string(text)), strings.ToLower(kind)) {
+			t.Errorf("the kind %s is not in %s/%s", kind, dir, name)
+		}
+		return
+	}
+	t.Errorf("the kind %s has no file in %s: add it to serviceFiles", kind, dir)
 }
 
 // nonKopsKinds are the resource kinds that kops does not manage.
@@ -82,14 +118,18 @@ func TestEveryKindHasItsFileAndItsRowInEveryStage(t *testing.T) {
 		for _, kind := range all {
 			file := stage.dir + "/" + strings.ToLower(kind) + ".go"
 			switch {
-			case stage.dir == "diff":
-				continue // its tables have a few lines each, and share a file for each AWS service
-			case stage.dir == "sim/awssim" && strings.HasPrefix(kind, "Store"):
-				file = stage.dir + "/object.go" // to AWS, state store files are S3 objects
 			case stage.dir == "desired/terraform" && strings.HasPrefix(kind, "Store"):
-				file = stage.dir + "/storefile.go" // kops writes them as files, not as AWS resources
+				file = stage.dir + "/s3.go" // kops writes them as files, not as AWS resources
 			case stage.dir == "desired/terraform" && nonKopsKinds[kind]:
 				file = "desired/" + strings.ToLower(kind) + ".go"
+				if slices.Contains(serviceFiles["route53.go"], kind) {
+					file = "desired/route53.go"
+				}
+			case stage.byService:
+				checkServiceFile(t, stage.dir, kind)
+				continue
+			case stage.dir == "sim/awssim" && strings.HasPrefix(kind, "Store"):
+				file = stage.dir + "/object.go" // to AWS, state store files are S3 objects
 			}
 			if _, err := os.Stat(filepath.Join(root, file)); err != nil {
 				t.Errorf("the kind %s has no file %s", kind, file)

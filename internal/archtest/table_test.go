@@ -586,6 +586,7 @@ var importRules = map[string]importRule{
 		"it computes a cost from a topology and a price table; hack/prices fetches the prices",
 	},
 	"internal/printable": {nil, "every package that shows untrusted text imports it, so it must not import any of them"},
+	"internal/clock":     {nil, "it only sleeps, and any package may do that"},
 	"internal/sandbox":   {nil, "it confines any program that it is given"},
 	"internal/watchdog":  {nil, "every loop and network client imports it, so it must not import any of them"},
 	"internal/zoneloss":  {[]string{"internal/printable", "internal/topology"}, "it is a pure function of a topology"},

@@ -44,11 +44,7 @@ func IsThrottled(err error) bool {
 
 // IsRefusal reports whether AWS rejected the request itself, as opposed to a server error, throttling or bad credentials.
 func IsRefusal(err error) bool {
-	api, ok := errors.AsType[smithy.APIError](err)
-	if !ok || api.ErrorFault() == smithy.FaultServer || slices.Contains(serverCodes, api.ErrorCode()) {
-		return false
-	}
-	return !IsThrottled(err) && !IsCredentialsError(err)
+	return !IsOutcomeUnknown(err) && !IsThrottled(err) && !IsCredentialsError(err)
 }
 
 var notFoundCodes = []string{"NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound",

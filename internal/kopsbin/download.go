@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/netutil"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/watchdog"
 )
 
@@ -179,11 +179,8 @@ func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error 
 
 	name := filepath.Base(request.URL.Path) + " from " + request.URL.Host
 	response, err := downloadClient.Do(request)
-	if failure, ok := errors.AsType[*url.Error](err); ok {
-		err = failure.Err
-	}
 	if err != nil {
-		return fmt.Errorf("get %s: %w", name, err)
+		return fmt.Errorf("get %s: %w", name, printable.WithoutURL(err))
 	}
 	defer response.Body.Close()
 

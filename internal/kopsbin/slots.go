@@ -51,7 +51,7 @@ func tenantOf(ctx context.Context) tenant {
 // returns an error if the sandbox is not enforced.
 func acquireSlot(ctx context.Context) (release func(), err error) {
 	owner := tenantOf(ctx)
-	if err := CheckSandbox(); err != nil && owner.fork {
+	if err := sandbox.Check(); err != nil && owner.fork {
 		return nil, fmt.Errorf("kops does not run for a fork, because the sandbox is not enforced: %w", err)
 	}
 
@@ -73,6 +73,3 @@ func acquireSlot(ctx context.Context) (release func(), err error) {
 	}
 	return release, nil
 }
-
-// CheckSandbox returns nil if the kernel confines kops on this host, and otherwise the reason.
-func CheckSandbox() error { return sandbox.Check() }

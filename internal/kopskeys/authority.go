@@ -1,6 +1,7 @@
 package kopskeys
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/ecdsa"
@@ -69,9 +70,7 @@ func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose
 		if err == nil {
 			return authority, nil
 		}
-		if firstErr == nil {
-			firstErr = err
-		}
+		firstErr = cmp.Or(firstErr, err)
 	}
 	return Authority{}, firstErr
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // File is a manifest read from the store, with the file name to save it under.
@@ -92,9 +94,12 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 	}
 	cluster.Files = append(cluster.Files, others...)
 
-	cluster.KopsVersion, err = readKopsVersion(ctx, s, name, keys)
-	if err != nil {
-		return Cluster{}, err
+	if key := name + "/" + topology.KopsVersionFile; slices.Contains(keys, key) {
+		version, err := s.Read(ctx, key)
+		if err != nil {
+			return Cluster{}, err
+		}
+		cluster.KopsVersion = strings.TrimSpace(string(version))
 	}
 	return cluster, nil
 }
@@ -104,20 +109,6 @@ func isUserDocument(key string) bool {
 	top, _, _ := strings.Cut(key, "/")
 	isManifest := key == "config" || top == "instancegroup" || key == "clusteraddons/default"
 	return isManifest || strings.HasPrefix(key, "pki/ssh/public/admin/")
-}
-
-// readKopsVersion returns the content of the cluster's kops-version.txt, or "" if keys does not list that file.
-func readKopsVersion(ctx context.Context, s Store, name string, keys []string) (string, error) {
-	key := name + "/kops-version.txt"
-	if !slices.Contains(keys, key) {
-		return "", nil
-	}
-
-	version, err := s.Read(ctx, key)
-	if err != nil {
-		return "", err
-	}
-	return strings.TrimSpace(string(version)), nil
 }
 
 // sshCredentialFileName returns the file name for the n-th SSH key, counted from 1.

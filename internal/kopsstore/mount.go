@@ -50,8 +50,13 @@ type mountedStore struct {
 	folders map[string]Store
 }
 
-// resolve returns the store that holds a key, and the key within that store.
-func (m mountedStore) resolve(key string) (Store, string) {
+// resolveMount returns the store that holds a key of s, and the key within that store.
+func resolveMount(s Store, key string) (Store, string) {
+	m, hasMounts := s.(mountedStore)
+	if !hasMounts {
+		return s, key
+	}
+
 	folder, innerKey, _ := strings.Cut(key, "/")
 	if store, isMounted := m.folders[folder]; isMounted {
 		return store, innerKey
@@ -59,21 +64,13 @@ func (m mountedStore) resolve(key string) (Store, string) {
 	return m.Store, key
 }
 
-// resolveMount is like [mountedStore.resolve], for a store that may have no mounts.
-func resolveMount(s Store, key string) (Store, string) {
-	if mounted, hasMounts := s.(mountedStore); hasMounts {
-		return mounted.resolve(key)
-	}
-	return s, key
-}
-
 func (m mountedStore) Read(ctx context.Context, key string) ([]byte, error) {
-	store, innerKey := m.resolve(key)
+	store, innerKey := resolveMount(m, key)
 	return store.Read(ctx, innerKey)
 }
 
 func (m mountedStore) Stat(ctx context.Context, key string) (Object, error) {
-	store, innerKey := m.resolve(key)
+	store, innerKey := resolveMount(m, key)
 	object, err := store.Stat(ctx, innerKey)
 	if err != nil {
 		return Object{}, err

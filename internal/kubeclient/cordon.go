@@ -17,21 +17,15 @@ import (
 )
 
 // Cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down. It evicts nothing, and
-// returns the node as it is afterwards.
+// returns the node as it is afterwards. It does nothing if the drain has cordoned the node already. The drain's start time is
+// recorded only once.
 func (c Cluster) Cordon(ctx context.Context, node kube.Node) (kube.Node, error) {
-	err := c.cordon(ctx, &node)
-	return node, err
-}
-
-// cordon is like [Cluster.Cordon], and updates *node to match. It does nothing if the drain has cordoned the node already. The
-// drain's start time is recorded only once.
-func (c Cluster) cordon(ctx context.Context, node *kube.Node) error {
 	if node.FormatErr != nil {
-		return node.FormatErr
+		return node, node.FormatErr
 	}
 
 	if !node.Draining.IsZero() && !node.Schedulable {
-		return nil
+		return node, nil
 	}
 
 	if node.Draining.IsZero() {
@@ -50,11 +44,11 @@ func (c Cluster) cordon(ctx context.Context, node *kube.Node) error {
 		annotations[priorCordonAnnotation] = node.PriorCordon
 	}
 
-	if err := c.patchNode(ctx, *node, cordonPatch(annotations)); err != nil {
-		return fmt.Errorf("cordon node %s: %w", node.Name, err)
+	if err := c.patchNode(ctx, node, cordonPatch(annotations)); err != nil {
+		return node, fmt.Errorf("cordon node %s: %w", node.Name, err)
 	}
 	node.Schedulable = false
-	return nil
+	return node, nil
 }
 
 // PostponeDrain uncordons a node that could not be drained, and annotates it so that its drain is retried after the other nodes.
@@ -214,11 +208,8 @@ func (c Cluster) SetTaint(ctx context.Context, node kube.Node, tainted bool) err
 		"metadata": map[string]any{"resourceVersion": current.ResourceVersion},
 		"spec":     map[string]any{"taints": taints},
 	})
-	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+	if apierrors.IsConflict(err) {
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("update the taints of node %s: %w", node.Name, err)
-	}
-	return nil
+	return ignoreNotFound(err, "update the taints of node "+node.Name)
 }

@@ -3,6 +3,7 @@ package kubeclient
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -74,28 +75,20 @@ func (p PortForwarder) ReadDeprecations(ctx context.Context, instances []string)
 // readDeprecationsOfEach reads the metrics of all instances concurrently. Err is that of the first instance in the list that
 // has failed, so that the same failures give the same message.
 func (p PortForwarder) readDeprecationsOfEach(ctx context.Context, instances []string) Deprecations {
-	type answer struct {
-		apis []DeprecatedAPI
-		err  error
-	}
-	answers := make([]answer, len(instances))
+	apis := make([][]DeprecatedAPI, len(instances))
+	errs := make([]error, len(instances))
 
 	var wg sync.WaitGroup
 	for i, instance := range instances {
-		wg.Go(func() {
-			apis, err := p.readDeprecationsOf(ctx, instance)
-			answers[i] = answer{apis: apis, err: err}
-		})
+		wg.Go(func() { apis[i], errs[i] = p.readDeprecationsOf(ctx, instance) })
 	}
 	wg.Wait()
 
-	var result Deprecations
-	for _, answer := range answers {
-		if answer.err == nil {
-			result.APIs = append(result.APIs, answer.apis...)
+	result := Deprecations{Err: cmp.Or(errs...)}
+	for i, err := range errs {
+		if err == nil {
+			result.APIs = append(result.APIs, apis[i]...)
 			result.Servers++
-		} else if result.Err == nil {
-			result.Err = answer.err
 		}
 	}
 	return result

@@ -49,7 +49,8 @@ func (c Cluster) Drain(ctx context.Context, node kube.Node, options DrainOptions
 	options.Cache = cmp.Or(options.Cache, &DrainCache{})
 
 	// The cordon comes first, so that the scheduler adds no pod after the pods are listed.
-	if err := c.cordon(ctx, &node); err != nil {
+	node, err := c.Cordon(ctx, node)
+	if err != nil {
 		return Progress{}, err
 	}
 

@@ -126,9 +126,7 @@ func unreadyContainers(pod corev1.Pod) (list, state string) {
 		}
 
 		names = append(names, container.Name+" ("+reason+")")
-		if state == "" {
-			state = reason
-		}
+		state = cmp.Or(state, reason)
 	}
 	return strings.Join(names, ", "), state
 }

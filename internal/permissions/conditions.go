@@ -34,7 +34,8 @@ func requireBoundary(s Scope) Conditions {
 // requireClusterRegion returns a condition that restricts calls to the clusters' regions, or nil if those are unknown. It is
 // for actions that do not support resource-level permissions.
 func requireClusterRegion(s Scope) Conditions {
-	if regions := s.regions(); len(regions) > 0 {
+	regions := s.collectFromClusters(func(c Cluster) []string { return listOfNonEmpty(c.Region) })
+	if len(regions) > 0 {
 		return Conditions{"StringEquals": {"aws:RequestedRegion": regions}}
 	}
 	return nil

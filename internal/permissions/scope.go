@@ -62,11 +62,6 @@ func (s Scope) clusterNames() []string {
 	return s.collectFromClusters(func(c Cluster) []string { return listOfNonEmpty(c.Name) })
 }
 
-// regions returns the known regions of the clusters.
-func (s Scope) regions() []string {
-	return s.collectFromClusters(func(c Cluster) []string { return listOfNonEmpty(c.Region) })
-}
-
 // listOfNonEmpty returns a list of the value, or none if the value is empty.
 func listOfNonEmpty(value string) []string {
 	if value == "" {

@@ -25,9 +25,9 @@ type Comparison struct {
 // Compare compares the running instances with those that the desired groups (want) will have. A group keeps its size, within its
 // new minimum and maximum. kept lists existing resources that are no longer desired but that the plan does not delete.
 func (t Table) Compare(region string, want, have topology.Topology, kept []topology.Ref, instances []topology.Instance) Comparison {
-	var before, after []group
-	for _, g := range listGroups(have, instances) {
-		before = append(before, g)
+	before := listGroups(have, instances)
+	var after []group
+	for _, g := range before {
 		_, isDesired := want.Get(g.Ref())
 		if !isDesired && slices.Contains(kept, g.Ref()) {
 			after = append(after, g)

@@ -1,7 +1,6 @@
 package topology
 
 import (
-	"iter"
 	"maps"
 	"regexp"
 	"slices"
@@ -90,12 +89,12 @@ var tasks = []Task{
 }
 
 // TaskNames returns the distinct kops task names in sorted order.
-func TaskNames() iter.Seq[string] {
+func TaskNames() []string {
 	names := map[string]bool{}
 	for _, t := range tasks {
 		names[t.Name] = true
 	}
-	return slices.Values(slices.Sorted(maps.Keys(names)))
+	return slices.Sorted(maps.Keys(names))
 }
 
 // TasksOf returns the kops tasks of a kind. State store kinds, and kinds that kops does not create, have none.

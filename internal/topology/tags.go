@@ -151,7 +151,12 @@ func ParseFields(tag string, fields []TagField) {
 		return
 	}
 
-	texts := parsePairs(tag)
+	texts := map[string]string{}
+	for word := range strings.FieldsSeq(tag) {
+		key, text, _ := strings.Cut(word, "=")
+		texts[key] = text
+	}
+
 	for _, field := range fields {
 		text := texts[field.Key]
 		switch value := field.Value.(type) {
@@ -167,14 +172,4 @@ func ParseFields(tag string, fields []TagField) {
 			*value, _ = time.ParseDuration(text)
 		}
 	}
-}
-
-// parsePairs parses key=value pairs that are separated by spaces.
-func parsePairs(value string) map[string]string {
-	values := map[string]string{}
-	for word := range strings.FieldsSeq(value) {
-		key, text, _ := strings.Cut(word, "=")
-		values[key] = text
-	}
-	return values
 }

@@ -2,10 +2,8 @@ package access
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"net/url"
 	"sync"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -95,10 +94,7 @@ func evaluateQuery(ctx context.Context, check rules.Check) (rollout.CheckState, 
 
 	result, _, err := promv1.NewAPI(client).Query(ctx, check.Query, time.Time{})
 	if err != nil {
-		if urlErr, ok := errors.AsType[*url.Error](err); ok {
-			err = urlErr.Err // the URL would fill the status
-		}
-		return rollout.CheckUnknown, err.Error()
+		return rollout.CheckUnknown, printable.WithoutURL(err).Error() // the URL would fill the status
 	}
 	return compareSamples(result, check.Max)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/sandbox"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/view/findings"
 )
@@ -50,7 +51,7 @@ func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 }
 
 func checkSandbox(context.Context) []findings.Finding {
-	if err := kopsbin.CheckSandbox(); err != nil {
+	if err := sandbox.Check(); err != nil {
 		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(),
 			"use Linux 5.13 or later with Landlock, and a seccomp profile that allows it, as RuntimeDefault does")
 	}

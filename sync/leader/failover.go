@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
@@ -72,7 +73,7 @@ type monitor struct {
 // run checks once per round whether to resign, until the term ends.
 func (m *monitor) run(ctx context.Context) {
 	elector := m.term.elector
-	for round := 0; sleep(ctx, elector.roundDuration()); round++ {
+	for round := 0; clock.Sleep(ctx, elector.roundDuration()); round++ {
 		if round%roundsPerQuietCheck != 0 && m.isQuiet() {
 			continue
 		}
@@ -188,15 +189,6 @@ func (m *monitor) takeReports(ctx context.Context) (reports map[string]standbyRe
 	return reports, err
 }
 
-// sleep waits for d. It returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}
-
 // standbyReport lists the dependencies that work on a standby. The leader deletes the reports that it has read, so every report
 // is fresh without comparing clocks.
 type standbyReport struct {
@@ -243,7 +235,7 @@ func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, candi
 		}
 		candidacy.OnCheck(results, ofLeader.Checks)
 
-		if !sleep(ctx, e.roundDuration()) {
+		if !clock.Sleep(ctx, e.roundDuration()) {
 			return
 		}
 	}
@@ -292,7 +284,7 @@ func (e *Elector) delayAcquire(ctx context.Context, last lease.Record) error {
 		}
 	}
 
-	sleep(ctx, delay)
+	clock.Sleep(ctx, delay)
 	return ctx.Err()
 }
 

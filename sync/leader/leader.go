@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/watchdog"
@@ -150,7 +151,7 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 		default:
 			e.logStandby("error "+awscall.Code(err), err.Error())
 			e.cfg.OnStandby(UnknownLeader)
-			sleep(ctx, e.cfg.LeaseTime/retriesPerLease)
+			clock.Sleep(ctx, e.cfg.LeaseTime/retriesPerLease)
 		}
 	}
 

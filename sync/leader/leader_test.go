@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
@@ -135,7 +136,7 @@ func (e *election) runTerm(s *service, term *Term) {
 	s.term.Store(term)
 	defer s.term.Store(nil)
 	term.Monitor(s.check)
-	for s.IsActive(term.Context) && sleep(term.Context, time.Second) {
+	for s.IsActive(term.Context) && clock.Sleep(term.Context, time.Second) {
 		e.checkOneWriter()
 	}
 }

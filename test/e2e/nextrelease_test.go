@@ -16,12 +16,12 @@ import (
 // nextReleaseEdits add a launch template field as docs/development/architecture.md says. It is not zero in any cluster. They also
 // change the layout of other types that are hashed. Each inserts a line after an anchor.
 var nextReleaseEdits = []struct{ file, anchor, line string }{
-	{"internal/topology/launchtemplate.go", "type LaunchTemplate struct {", "NextEndpoint string `json:\"nextEndpoint\" default:\"enabled\"`"},
-	{"desired/terraform/launchtemplate.go", "template := topology.LaunchTemplate{", `NextEndpoint: metadata.stringAttr("http_endpoint"),`},
+	{"internal/topology/ec2.go", "type LaunchTemplate struct {", "NextEndpoint string `json:\"nextEndpoint\" default:\"enabled\"`"},
+	{"desired/terraform/ec2.go", "template := topology.LaunchTemplate{", `NextEndpoint: metadata.stringAttr("http_endpoint"),`},
 	{"actual/discovery/templateversion.go", "content := topology.LaunchTemplate{", `NextEndpoint: cmp.Or(string(metadata.HttpEndpoint), "enabled"),`},
 	{"diff/ec2.go", "var launchTemplateFields = []fieldComparator{", `compareFields(InPlace, "nextEndpoint"),`},
 
-	{"internal/topology/launchtemplate.go", "type BlockDevice struct {", "NextRate int `json:\"nextRate\" default:\"\"`"},
+	{"internal/topology/ec2.go", "type BlockDevice struct {", "NextRate int `json:\"nextRate\" default:\"\"`"},
 	{"desired/kopsspec/cluster.go", "type Metadata struct {", "NextOwner string `json:\"nextOwner\"`"},
 }
 

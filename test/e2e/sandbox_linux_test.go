@@ -13,12 +13,13 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/sandbox"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 // The built quorate downloads a hostile kops from a mirror, and runs it on templates that list the attacks to try.
 func TestHostileKopsIsConfined(t *testing.T) {
-	if err := kopsbin.CheckSandbox(); err != nil {
+	if err := sandbox.Check(); err != nil {
 		t.Skip(err)
 	}
 	shared, _ := os.MkdirTemp("/tmp", "hostile-kops-*") //nolint:usetesting // another user must reach it

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/watchdog"
 )
 
@@ -170,8 +171,8 @@ func (l *Lease) acquire(ctx context.Context) error {
 			}
 
 			untilExpiry := current.duration() - now.Sub(unchangedSince)
-			if err := sleep(ctx, min(current.duration()/pollsPerDuration, untilExpiry)); err != nil {
-				return err
+			if !clock.Sleep(ctx, min(current.duration()/pollsPerDuration, untilExpiry)) {
+				return ctx.Err()
 			}
 		}
 	}
@@ -220,15 +221,6 @@ func (l *Lease) takeOver(ctx context.Context, previous Record, tag string) error
 	return l.write(ctx, l.claim.Duration/renewalsPerDuration, func(*Record) {})
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}
-
 // isFromPreviousLeader reports whether the record was written under the parent lease that our leader has since taken over.
 func (l *Lease) isFromPreviousLeader(r Record) bool {
 	return l.claim.Parent != nil && r.Parent != "" && r.Parent == l.claim.Parent.before.ID
@@ -240,7 +232,7 @@ func (l *Lease) renewLoop(ctx context.Context) {
 
 	pause := l.claim.Duration / renewalsPerDuration
 	for {
-		if sleep(ctx, pause) != nil {
+		if !clock.Sleep(ctx, pause) {
 			return
 		}
 
@@ -375,7 +367,8 @@ func (l *Lease) Guard(ctx context.Context, operation string) error {
 
 // WaitForPreviousWrites waits until all writes of the previous holder are visible in AWS.
 func (l *Lease) WaitForPreviousWrites(ctx context.Context) error {
-	return sleep(ctx, l.settledAt.Sub(l.claim.Now()))
+	clock.Sleep(ctx, l.settledAt.Sub(l.claim.Now()))
+	return ctx.Err()
 }
 
 // WaitUntilKnown waits until it is known whether the lease is still held, after the process was suspended or the host slept. It returns
@@ -385,7 +378,7 @@ func (l *Lease) WaitUntilKnown(ctx context.Context) {
 		l.mu.Lock()
 		known := l.remaining() > 0 || l.renewErr != nil || l.endErr != nil
 		l.mu.Unlock()
-		if known || sleep(ctx, l.claim.Duration/100) != nil {
+		if known || !clock.Sleep(ctx, l.claim.Duration/100) {
 			return
 		}
 	}
