@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"k8s.io/utils/ptr"
-
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -292,7 +290,7 @@ func maxPriceRule(m manifest, r *report) {
 // minSizeRule rejects a negative size, towards which Quorate would drain nodes before AWS sees it.
 func minSizeRule(m manifest, r *report) {
 	for _, g := range m.groups {
-		if minSize := ptr.Deref(g.Spec.MinSize, 0); minSize < 0 {
+		if minSize := intOrDefault(g.Spec.MinSize, 0); minSize < 0 {
 			r.errorf(g.Source, "spec.minSize", "group %s has minSize %d; use 0 or more", g.Name(), minSize)
 		}
 	}

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/utils/ptr"
-
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/lists"
 )
@@ -69,8 +67,8 @@ func controlPlaneRule(m manifest, r *report) {
 
 // checkControlPlaneSize requires a control-plane group of a running cluster to have exactly one instance.
 func checkControlPlaneSize(group kopsspec.InstanceGroup, r *report) {
-	minSize := ptr.Deref(group.Spec.MinSize, 1)
-	maxSize := ptr.Deref(group.Spec.MaxSize, 1)
+	minSize := intOrDefault(group.Spec.MinSize, 1)
+	maxSize := intOrDefault(group.Spec.MaxSize, 1)
 
 	switch {
 	case isScaledToZero(group):
@@ -108,7 +106,7 @@ func controlPlaneTerminationRule(m manifest, r *report) {
 // size covers it.
 func usesSpotInstances(g kopsspec.InstanceGroup) bool {
 	if policy := g.Spec.MixedInstancesPolicy; policy != nil {
-		return policy.OnDemandBase == 0 && ptr.Deref(policy.OnDemandAboveBase, 100) < 100
+		return policy.OnDemandBase == 0 && intOrDefault(policy.OnDemandAboveBase, 100) < 100
 	}
 	return g.Spec.MaxPrice != ""
 }
@@ -181,6 +179,13 @@ func suspendRule(m manifest, r *report) {
 	}
 }
 
+func intOrDefault(n *int, fallback int) int {
+	if n == nil {
+		return fallback
+	}
+	return *n
+}
+
 // scalingRoleRule rejects a CPU target on control-plane groups and Karpenter groups.
 func scalingRoleRule(m manifest, r *report) {
 	for _, group := range m.groups {
@@ -212,8 +217,8 @@ func scalingRangeRule(m manifest, r *report) {
 			defaultSize = 1
 		}
 
-		minSize := ptr.Deref(group.Spec.MinSize, defaultSize)
-		maxSize := ptr.Deref(group.Spec.MaxSize, defaultSize)
+		minSize := intOrDefault(group.Spec.MinSize, defaultSize)
+		maxSize := intOrDefault(group.Spec.MaxSize, defaultSize)
 		if minSize == maxSize {
 			r.warnf(group.Source, annotationPath(cpuTarget),
 				"minSize and maxSize are both %d, so the group cannot scale on CPU; raise maxSize",
@@ -227,7 +232,7 @@ func scalingRangeRule(m manifest, r *report) {
 const AllowDowntime = annotationPrefix + allowDowntime
 
 func isScaledToZero(g kopsspec.InstanceGroup) bool {
-	return ptr.Deref(g.Spec.MinSize, 1) == 0 && ptr.Deref(g.Spec.MaxSize, 1) == 0
+	return intOrDefault(g.Spec.MinSize, 1) == 0 && intOrDefault(g.Spec.MaxSize, 1) == 0
 }
 
 // isStopped reports whether every control-plane group is scaled to zero. stopRule checks the other conditions of a stop.
@@ -269,7 +274,7 @@ func stopRule(m manifest, r *report) {
 
 	for _, group := range m.groups {
 		isNode := group.Role() == kopsspec.Node || group.Role() == kopsspec.APIServer
-		if isNode && !group.UsesKarpenter() && ptr.Deref(group.Spec.MinSize, 1) != 0 {
+		if isNode && !group.UsesKarpenter() && intOrDefault(group.Spec.MinSize, 1) != 0 {
 			r.errorf(group.Source, "spec.minSize",
 				"the control plane is at zero, and group %s cannot run without it; write minSize: 0 and maxSize: 0",
 				group.Name())

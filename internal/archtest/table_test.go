@@ -28,15 +28,18 @@ var importRules = map[string]importRule{
 	// Render: from manifests to the desired state.
 	"desired": {
 		[]string{
-			"desired/kopsspec", "desired/rendering", "internal/condition", "internal/confirm", "internal/instancetype",
-			"internal/kopsbin", "internal/printable", "internal/topology",
+			"desired/kopsspec", "desired/rendering", "internal/cidr", "internal/condition", "internal/confirm", "internal/instancetype",
+			"internal/kopsbin", "internal/lists", "internal/printable", "internal/topology",
 		},
 		pureStageReason,
 	},
-	"desired/channel":       {[]string{"internal/netutil"}, "it reads kops's channel, and does not depend on manifests"},
+	"desired/channel": {
+		[]string{"internal/netutil", "internal/printable"},
+		"it reads kops's channel, and does not depend on manifests",
+	},
 	"internal/instancetype": {nil, "it holds only AWS's data about instance types"},
 	"internal/kopsbin": {
-		[]string{"internal/netutil", "internal/sandbox", "internal/watchdog"},
+		[]string{"internal/netutil", "internal/printable", "internal/sandbox", "internal/watchdog"},
 		"it finds and runs kops, and does not depend on manifests",
 	},
 	"desired/kopsfields": {
@@ -55,7 +58,7 @@ var importRules = map[string]importRule{
 		[]string{"desired/kopsspec", "internal/durable", "internal/kopsbin"},
 		"it runs kops to expand files, wherever they come from",
 	},
-	"desired/terraform": {[]string{"internal/topology"}, "it only converts text to topology values"},
+	"desired/terraform": {[]string{"internal/cidr", "internal/topology"}, "it only converts text to topology values"},
 
 	// Observe: read the actual state.
 	"actual": {
@@ -262,8 +265,8 @@ var importRules = map[string]importRule{
 	"sync": {
 		[]string{
 			"actual/health", "apply", "apply/input", "desired", "diff/render", "internal/awsapi", "internal/awscall", "internal/batch",
-			"internal/condition", "internal/durable", "internal/kopsbin", "internal/prices", "internal/printable", "internal/watchdog",
-			"sync/...",
+			"internal/clock", "internal/condition", "internal/durable", "internal/prices", "internal/printable", "internal/sandbox",
+			"internal/watchdog", "sync/...",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
@@ -273,17 +276,18 @@ var importRules = map[string]importRule{
 			"desired/channel", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/awsapi",
 			"internal/awscall", "internal/condition", "internal/durable", "internal/etcdbackup", "internal/etcdclient",
 			"internal/etcdstatus", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore",
-			"internal/kubeclient", "internal/netutil", "internal/printable", "internal/topology", "sync/backups", "sync/bundle",
-			"sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity",
-			"sync/reconcile/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules", "sync/state", "sync/status",
-			"sync/view/findings",
+			"internal/kubeclient", "internal/netutil", "internal/printable", "internal/sandbox", "internal/topology", "sync/backups",
+			"sync/bundle", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift",
+			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules",
+			"sync/state", "sync/status", "sync/view/findings",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "desired", "internal/awscall", "internal/condition", "internal/durable", "internal/format", "internal/kopsstore",
-			"internal/netutil", "internal/printable", "internal/topology", "internal/watchdog", "sync/reconcile/lease", "sync/state",
+			"apply", "desired", "internal/awscall", "internal/clock", "internal/condition", "internal/durable", "internal/format",
+			"internal/kopsstore", "internal/netutil", "internal/printable", "internal/topology", "internal/watchdog",
+			"sync/reconcile/lease", "sync/state",
 		},
 		"it elects a leader and takes its leases, without knowing what the leader does with them",
 	},
@@ -351,7 +355,7 @@ var importRules = map[string]importRule{
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
 	"sync/reconcile/lease": {
-		[]string{"internal/format", "internal/watchdog"},
+		[]string{"internal/clock", "internal/format", "internal/watchdog"},
 		"it decides who may change a cluster, independently of the change and of where the lease is stored",
 	},
 	"sync/reconcile/pinning": {
@@ -519,9 +523,9 @@ var importRules = map[string]importRule{
 	"cmd/quorate": {
 		[]string{
 			"actual", "apply", "apply/restore", "desired", "desired/rendering", "desired/templates", "diff", "diff/render",
-			"internal/awsapi", "internal/awscall", "internal/cli", "internal/condition", "internal/confirm", "internal/groupstatus",
-			"internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/prices",
-			"internal/printable", "internal/topology", "sync/...",
+			"internal/awsapi", "internal/awscall", "internal/cli", "internal/clock", "internal/condition", "internal/confirm",
+			"internal/groupstatus", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/lists",
+			"internal/permissions", "internal/prices", "internal/printable", "internal/topology", "sync/...",
 		},
 		"it only handles flags, output and exit codes",
 	},

@@ -1,6 +1,6 @@
 // Package durable writes files so that they survive a killed process or a power failure.
 //
-// Start with [WriteFile]. lock.go has a lock between processes. cache.go and sealed.go cache data that can be rebuilt.
+// Start with [WriteFile]. lock.go has a lock between processes. cache.go caches data that can be rebuilt.
 //
 // Errors of package os are returned unwrapped, because they name the operation and the file.
 package durable
