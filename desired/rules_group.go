@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/lists"
 )
 
 // groupNameSyntax matches valid instance group names. The name is used as a path in the state store, as a node label, and in
@@ -237,7 +238,7 @@ func isScaledToZero(g kopsspec.InstanceGroup) bool {
 // isStopped reports whether every control-plane group is scaled to zero. stopRule checks the other conditions of a stop.
 func (m manifest) isStopped() bool {
 	groups := m.controlPlaneGroups()
-	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g kopsspec.InstanceGroup) bool { return !isScaledToZero(g) })
+	return len(groups) > 0 && lists.Every(groups, isScaledToZero)
 }
 
 // allowsDowntime reports whether g is a control-plane group with quorate.dev/allow-downtime on itself or on the Cluster.
