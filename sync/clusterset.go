@@ -297,7 +297,7 @@ func rulesChangedFor(path string, before, now promotion.Rulebook) bool {
 	if len(before.Problems) > 0 || len(now.Problems) > 0 {
 		return true
 	}
-	return !before.Rules.EqualForPath(path, now.Rules, path)
+	return !before.Rules.EqualForPath(path, now.Rules)
 }
 
 // Clusters returns the managed clusters by name, and the hash of the commit being applied. The hash is empty until the

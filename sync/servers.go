@@ -134,7 +134,7 @@ func (s *Service) RequestCheck(cluster, by string) {
 	if repo == nil {
 		return
 	}
-	repo.schedule.Wake("")
+	repo.schedule.Wake()
 	repo.schedule.RequeueAt(cluster, time.Now())
 }
 
@@ -214,6 +214,6 @@ func (r *repository) handleWebhook(event host.WebhookEvent) {
 	}
 	if event.Ref != "" && event.Ref == r.Git.Ref() {
 		r.log.Info("a webhook announced a push", "follows", r.Git.DescribeRef(), "commit", printable.Shorten(event.After, 40))
-		r.schedule.Wake("")
+		r.schedule.Wake()
 	}
 }

@@ -66,7 +66,7 @@ func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 	if ctrl := s.repo.controller.Load(); ctrl != nil && ctrl.poller.gate.isRefused(head) {
 		reason = reason.WithActor(condition.Author).Suffix(", which is refused; see its status")
 	} else {
-		s.repo.schedule.Wake("")
+		s.repo.schedule.Wake()
 	}
 	return &condition.WaitError{Reason: reason, Idle: true}
 }

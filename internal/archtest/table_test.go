@@ -283,7 +283,8 @@ var importRules = map[string]importRule{
 	"sync/leader": {
 		[]string{
 			"apply", "desired", "internal/awscall", "internal/condition", "internal/durable", "internal/format", "internal/kopsstore",
-			"internal/netutil", "internal/printable", "internal/topology", "internal/watchdog", "sync/reconcile/lease", "sync/state",
+			"internal/lists", "internal/netutil", "internal/printable", "internal/topology", "internal/watchdog", "sync/reconcile/lease",
+			"sync/state",
 		},
 		"it elects a leader and takes its leases, without knowing what the leader does with them",
 	},
@@ -392,9 +393,10 @@ var importRules = map[string]importRule{
 	"sync/review": {
 		[]string{
 			"apply", "desired", "desired/kopsspec", "desired/templates", "diff", "diff/manifest", "diff/render", "internal/condition",
-			"internal/confirm", "internal/kopsbin", "internal/printable", "internal/topology", "internal/watchdog", "sync/git/changelog",
-			"sync/git/gitrepo", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile",
-			"sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/state", "sync/status", "sync/view/statustext",
+			"internal/confirm", "internal/kopsbin", "internal/lists", "internal/printable", "internal/topology", "internal/watchdog",
+			"sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host",
+			"sync/reconcile", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/state", "sync/status",
+			"sync/view/statustext",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},
@@ -418,7 +420,10 @@ var importRules = map[string]importRule{
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
 	"sync/upgrade": {
-		[]string{"desired", "desired/channel", "desired/templates", "internal/kopsbin", "sync/git/gitrepo", "sync/git/manifests"},
+		[]string{
+			"desired", "desired/channel", "desired/templates", "internal/kopsbin", "internal/lists", "sync/git/gitrepo",
+			"sync/git/manifests",
+		},
 		"it edits files, and must not be able to reach a cluster",
 	},
 
@@ -497,8 +502,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/rollouts": {
 		[]string{
-			"desired", "diff", "diff/render", "internal/condition", "internal/printable", "internal/topology", "sync/git/changelog",
-			"sync/hosts/host", "sync/state", "sync/status",
+			"desired", "diff", "diff/render", "internal/condition", "internal/lists", "internal/printable", "internal/topology",
+			"sync/git/changelog", "sync/hosts/host", "sync/state", "sync/status",
 		},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},

@@ -124,8 +124,7 @@ func (a *Accounts) findService(ctx context.Context, cluster desired.Cluster) (st
 		return stored, nil
 	}
 
-	at := leader.Location{Cluster: cluster.Name, Region: cluster.Region, ConfigBase: cluster.ConfigBase}
-	record, err := leader.Observe(ctx, a.OpenLocation, at, stored.Service)
+	record, err := leader.Observe(ctx, a.OpenLocation, leader.LocationOf(cluster), stored.Service)
 	if err != nil {
 		return status.Stored{}, fmt.Errorf("read the lease of the service's leader: %w", err)
 	}
@@ -147,7 +146,7 @@ func withLeader(service status.Service, record lease.Record) status.Service {
 
 // OpenLocation opens Quorate's folder in a state store.
 func (a *Accounts) OpenLocation(ctx context.Context, at leader.Location) (kopsstore.Notes, error) {
-	return a.Notes(ctx, desired.Cluster{Name: at.Cluster, Region: at.Region, ConfigBase: at.ConfigBase})
+	return a.Notes(ctx, at.ToCluster())
 }
 
 // clients holds the AWS clients and the current lease of one cluster.

@@ -59,10 +59,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 		Identity: &identity.Checker{
 			Account: func(ctx context.Context) (string, error) {
 				account, err := p.lookupAccount(ctx, conn.reader.STS, cluster.Name)
-				if err != nil {
-					return "", err
-				}
-				return account.ID, nil
+				return account.ID, err
 			},
 			IsResourceGone: func(ctx context.Context, id string) (bool, error) {
 				return discovery.IsResourceGone(ctx, conn.reader, id)

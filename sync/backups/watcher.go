@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
@@ -100,15 +102,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	}
 
 	reports := map[string]backupReport{}
-	for {
-		w.verifyAllBackups(ctx, reports)
-
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(interval):
-		}
-	}
+	wait.UntilWithContext(ctx, func(ctx context.Context) { w.verifyAllBackups(ctx, reports) }, interval)
 }
 
 // verifyAllBackups is one round of [Watcher.Run]. reports has the result of the last round by cluster, and is updated.

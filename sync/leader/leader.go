@@ -11,7 +11,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
@@ -305,7 +305,7 @@ func (e *Elector) OnlyMonitors() bool {
 // lacksStore reports whether an error says that no state store exists.
 func lacksStore(err error) bool {
 	if joined, isJoined := err.(interface{ Unwrap() []error }); isJoined {
-		return !slices.ContainsFunc(joined.Unwrap(), func(part error) bool { return !lacksStore(part) })
+		return lists.Every(joined.Unwrap(), lacksStore)
 	}
 	return errors.Is(err, errNoStore) || awscall.Code(err) == "NoSuchBucket"
 }

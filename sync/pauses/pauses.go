@@ -232,8 +232,5 @@ func (w *Watcher) readPause(ctx context.Context, cluster desired.Cluster) (*stat
 		return nil, state.PauseState{}, err
 	}
 	doc, err := store.PauseState(ctx)
-	if err != nil {
-		return nil, state.PauseState{}, err
-	}
-	return store, doc, nil
+	return store, doc, err
 }

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"k8s.io/utils/lru"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/audit"
@@ -61,8 +63,10 @@ type Config struct {
 
 // A Reporter decides which statuses a commit gets, and posts them. It is safe for concurrent use.
 type Reporter struct {
-	cfg     Config
-	digests digestCache
+	cfg Config
+	// digests caches the manifest digests of all clusters by [digestKey]. One commit can supersede another for all clusters, and
+	// the earlier commit should then be parsed only once.
+	digests *lru.Cache
 
 	// mu also guards the first fields of each [Cluster]. No other lock is taken while it is held.
 	mu   sync.Mutex
@@ -80,7 +84,9 @@ type Reporter struct {
 }
 
 // New returns a Reporter that knows no head yet.
-func New(cfg Config) *Reporter { return &Reporter{cfg: cfg, removing: map[string]bool{}} }
+func New(cfg Config) *Reporter {
+	return &Reporter{cfg: cfg, digests: lru.New(maxDigestCommits), removing: map[string]bool{}}
+}
 
 // A Cluster is what a [Reporter] remembers about one cluster. The caller keeps it, starting with the zero value, for as long as it
 // manages the cluster.

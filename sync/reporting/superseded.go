@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
@@ -39,29 +38,19 @@ func (r *Reporter) endPending(ctx context.Context, commit string, want desired.C
 	}
 }
 
-// digestCache caches the manifest digests of all clusters by commit. One commit can supersede another for all clusters, and the
-// earlier commit should then be parsed only once.
-type digestCache struct {
-	mu       sync.Mutex
-	byCommit map[digestKey]map[string]string
-}
-
 // A digestKey is a commit and the default state store, on which the digests also depend.
 type digestKey struct{ commit, store string }
 
-// maxDigestCommits is the number of commits at which the digestCache is cleared.
+// maxDigestCommits is the number of commits whose digests are cached.
 const maxDigestCommits = 8
 
 // digestAt returns the SpecDigest of a cluster's manifests at a commit, or "" if they can no longer be read.
 func (r *Reporter) digestAt(commit, cluster string) string {
 	store := r.cfg.Promotion.CurrentRulebook().Rules.StateStore
-	cache := &r.digests
 	key := digestKey{commit: commit, store: store}
-
-	cache.mu.Lock()
-	digest := cache.byCommit[key][cluster]
-	cache.mu.Unlock()
-	if digest != "" {
+	cached, _ := r.digests.Get(key)
+	digests, _ := cached.(map[string]string)
+	if digest := digests[cluster]; digest != "" {
 		return digest
 	}
 
@@ -71,16 +60,10 @@ func (r *Reporter) digestAt(commit, cluster string) string {
 		return ""
 	}
 
-	digests := map[string]string{}
+	digests = map[string]string{}
 	for name, c := range manifests.Clusters(units) {
 		digests[name] = c.SpecDigest
 	}
-
-	cache.mu.Lock()
-	defer cache.mu.Unlock()
-	if cache.byCommit == nil || len(cache.byCommit) == maxDigestCommits {
-		cache.byCommit = map[digestKey]map[string]string{}
-	}
-	cache.byCommit[key] = digests
+	r.digests.Add(key, digests)
 	return digests[cluster]
 }

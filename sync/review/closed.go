@@ -25,7 +25,7 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 		}
 	}
 
-	maps.DeleteFunc(s.lookingMerged, func(number int, _ time.Time) bool { return open[number].Number == 0 })
+	maps.DeleteFunc(s.seemsMergedSince, func(number int, _ time.Time) bool { return open[number].Number == 0 })
 
 	heads := s.listHeads(open)
 	for number, shown := range s.cfg.Shown.listUnmerged() {

@@ -51,7 +51,7 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, pull *pu
 	cc := commandContext{pr: pr, state: pull, ownComments: ownComments, roles: map[string]host.Role{}}
 	cc.restoreForkPermission()
 
-	comments, err := s.cfg.Host.Comments(ctx, pr.Number, time.Time{})
+	comments, err := s.cfg.Host.Comments(ctx, pr.Number)
 	if err != nil {
 		return fmt.Errorf("find new commands: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/manifest"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
@@ -126,7 +127,7 @@ func (impact *pullImpact) addEditedClusters(branch, merged map[string]manifests.
 				name:               cluster.Name,
 				path:               path,
 				want:               cluster,
-				addedConfirmations: findAddedConfirmations(base.Policy.Confirm, cluster.Policy.Confirm),
+				addedConfirmations: lists.Subtract(cluster.Policy.Confirm, base.Policy.Confirm),
 				filesHash:          unit.Hash,
 			})
 		}
@@ -344,10 +345,8 @@ func digestDifference(before, after commitFiles) string {
 }
 
 func listChangedUnits(before, after commitFiles) []string {
-	paths := slices.Collect(maps.Keys(before.units))
-	paths = slices.AppendSeq(paths, maps.Keys(after.units))
-	slices.Sort(paths)
-	return slices.DeleteFunc(slices.Compact(paths), func(path string) bool { return before.units[path].Hash == after.units[path].Hash })
+	paths := lists.UnionKeys(before.units, after.units)
+	return slices.DeleteFunc(paths, func(path string) bool { return before.units[path].Hash == after.units[path].Hash })
 }
 
 // findCluster returns the zero value if the unit has no cluster of that name.

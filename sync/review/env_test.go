@@ -249,10 +249,10 @@ func (d *fakeEnv) StickyComments(_ context.Context, number int) (map[string]host
 	return ours, d.hostErr
 }
 
-func (d *fakeEnv) Comments(_ context.Context, number int, since time.Time) ([]host.Comment, error) {
+func (d *fakeEnv) Comments(_ context.Context, number int) ([]host.Comment, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(d.comments[number]), func(c host.Comment) bool { return c.At.Before(since) }), d.hostErr
+	return slices.Clone(d.comments[number]), d.hostErr
 }
 
 func (d *fakeEnv) Role(_ context.Context, user string) (host.Role, error) {

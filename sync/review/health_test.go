@@ -73,8 +73,8 @@ func (h *refusingHost) MergeGroups(context.Context, string) ([]host.PullRequest,
 	return nil, h.check("merge groups")
 }
 
-func (h *refusingHost) Comments(ctx context.Context, number int, since time.Time) ([]host.Comment, error) {
-	comments, _ := h.fakeEnv.Comments(ctx, number, since)
+func (h *refusingHost) Comments(ctx context.Context, number int) ([]host.Comment, error) {
+	comments, _ := h.fakeEnv.Comments(ctx, number)
 	return comments, h.check("comments")
 }
 

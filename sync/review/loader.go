@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -365,7 +366,7 @@ func (l *loader) checkNewTeams(ctx context.Context, before, after rules.Rules) [
 	everyRule := rules.Proposal{ChangesRules: true}
 	known := rules.Teams(before.RequiredApprovals(everyRule))
 	teams := rules.Teams(after.RequiredApprovals(everyRule))
-	added := slices.DeleteFunc(teams, func(team string) bool { return slices.Contains(known, team) })
+	added := lists.Subtract(teams, known)
 
 	var problems []desired.Problem
 	for _, team := range added[:min(len(added), maxListed)] {
@@ -412,7 +413,7 @@ func CheckTeams(ctx context.Context, h host.Host, book rules.Rules) (problems []
 // listReviewers returns those whom a rule names and who have write access, but no more than one beyond its count.
 func listReviewers(ctx context.Context, h host.Host, rule rules.Requirement) (reviewers []string, _ error) {
 	teams := rules.Teams(rules.Needs{rule})
-	users := slices.DeleteFunc(slices.Clone(rule.From), func(name string) bool { return slices.Contains(teams, name) })
+	users := lists.Subtract(rule.From, teams)
 	for _, team := range teams {
 		members, err := h.TeamMembers(ctx, team)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
@@ -68,13 +69,7 @@ func (plan *clusterPlan) describeDifference(proposal planning.Proposal) {
 	}
 }
 
-func joinRisks(risks []diff.Risk) string {
-	var names []string
-	for _, risk := range risks {
-		names = append(names, risk.String())
-	}
-	return strings.Join(names, ", ")
-}
+func joinRisks(risks []diff.Risk) string { return printable.JoinFirst(risks, len(risks), ", ") }
 
 // writeWholePlans writes the summaries of the plans that include what is also pending. Clusters with the same headline share one.
 func writeWholePlans(b *strings.Builder, plans []clusterPlan) {

@@ -231,11 +231,6 @@ func (plan clusterPlan) hasEffect() bool {
 	return plan.state == commitstatus.Success && changesSomething
 }
 
-// findAddedConfirmations returns the IDs in quorate.dev/confirm that the base branch lacks.
-func findAddedConfirmations(before, after []string) []string {
-	return slices.DeleteFunc(slices.Clone(after), func(id string) bool { return slices.Contains(before, id) })
-}
-
 // confirmationRisks returns the risks of adding a confirmation ID, beyond those of the plan. An ID that matches nothing today is
 // not harmless, because it can be computed ahead of its situation. matchesPlan is true if the ID is for a plan with changes that
 // the reviewers see.

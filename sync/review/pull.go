@@ -49,7 +49,7 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 			s.postLoadError(ctx, pr, err)
 			return false, fmt.Errorf("read the pull request: %w", err)
 		}
-		if s.looksMerged(pr, fresh) {
+		if s.seemsMerged(pr, fresh) {
 			// The plan that was reviewed stays, and so do the statuses that allowed the merge. But the approvals are used up: the
 			// branch may take the change back while this pull request is still open.
 			if previous != nil {
@@ -85,9 +85,9 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 // mergeLag is how long a Git host may list a pull request as open after it has moved the base branch.
 const mergeLag = 10 * time.Minute
 
-// looksMerged reports whether the base branch has taken the changes that were shown for the head. A squash or a rebase leaves no other
+// seemsMerged reports whether the base branch has taken the changes that were shown for the head. A squash or a rebase leaves no other
 // trace. If the pull request stays open, another one has made the same changes.
-func (s *Service) looksMerged(pr host.PullRequest, fresh *pullState) bool {
+func (s *Service) seemsMerged(pr host.PullRequest, fresh *pullState) bool {
 	previous := s.pulls[pr.Number]
 	if previous != nil && fresh.impact.alreadyMerged {
 		return true
@@ -102,14 +102,14 @@ func (s *Service) looksMerged(pr host.PullRequest, fresh *pullState) bool {
 
 	hasChanges := fresh.impact.filesDigest != "" || fresh.refused.IsSet()
 	if hasChanges || !hadChanges {
-		delete(s.lookingMerged, pr.Number)
+		delete(s.seemsMergedSince, pr.Number)
 		return false
 	}
 
-	if s.lookingMerged[pr.Number].IsZero() {
-		s.lookingMerged[pr.Number] = time.Now()
+	if s.seemsMergedSince[pr.Number].IsZero() {
+		s.seemsMergedSince[pr.Number] = time.Now()
 	}
-	return time.Since(s.lookingMerged[pr.Number]) < mergeLag
+	return time.Since(s.seemsMergedSince[pr.Number]) < mergeLag
 }
 
 // storeMovedPull updates s.pulls for a pull request that is new or has another head or base. unaffected is true if only the base

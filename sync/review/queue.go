@@ -3,8 +3,6 @@ package review
 import (
 	"slices"
 	"time"
-
-	"k8s.io/client-go/util/workqueue"
 )
 
 // A failed review is retried after firstRetry. The delay doubles up to maxRetry, as it does for clusters.
@@ -22,7 +20,7 @@ type workItem struct {
 // pollItem asks for the pull requests to be listed.
 var pollItem = workItem{}
 
-// urgentFirst is the order of the work queue: urgent items, and otherwise the oldest. It implements [workqueue.Queue].
+// urgentFirst is the order of the work queue: urgent items, and otherwise the oldest. It implements the Queue of workqueue.
 type urgentFirst struct {
 	items []workItem
 	// isUrgent is called with the work queue locked.
@@ -44,9 +42,4 @@ func (q *urgentFirst) Pop() workItem {
 	item := q.items[i]
 	q.items = slices.Delete(q.items, i, i+1)
 	return item
-}
-
-func newQueue(isUrgent func(workItem) bool) workqueue.TypedInterface[workItem] {
-	order := &urgentFirst{isUrgent: isUrgent}
-	return workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[workItem]{Queue: order})
 }

@@ -38,8 +38,8 @@ type Service struct {
 	polled   map[int]host.PullRequest
 	pulls    map[int]*pullState
 	progress *progressCommenter
-	// lookingMerged has since when each open pull request has looked merged, by number.
-	lookingMerged map[int]time.Time
+	// seemsMergedSince has since when each open pull request has seemed merged, by number.
+	seemsMergedSince map[int]time.Time
 	// mergeGroups holds the entries of the branch's merge queue, by ref.
 	mergeGroups map[string]*mergeGroup
 	pipelines   *pipelineFollower
@@ -53,13 +53,13 @@ type Service struct {
 // New creates a Service.
 func New(cfg Config) *Service {
 	s := &Service{
-		cfg:           cfg,
-		workLock:      make(chan struct{}, 1),
-		running:       map[int]*runningReview{},
-		pulls:         map[int]*pullState{},
-		outcomes:      map[int]error{},
-		lookingMerged: map[int]time.Time{},
-		progress:      &progressCommenter{cfg: cfg, written: map[int]mergedComment{}},
+		cfg:              cfg,
+		workLock:         make(chan struct{}, 1),
+		running:          map[int]*runningReview{},
+		pulls:            map[int]*pullState{},
+		outcomes:         map[int]error{},
+		seemsMergedSince: map[int]time.Time{},
+		progress:         &progressCommenter{cfg: cfg, written: map[int]mergedComment{}},
 	}
 	s.Clusters = &ClusterWatch{
 		onChange:         func() { s.queue.Add(pollItem) },
@@ -78,10 +78,11 @@ func New(cfg Config) *Service {
 	reader := &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
 	s.loader = &loader{cfg: cfg, manifests: reader, unlockDuringKops: s.unlockDuringKops}
 
-	s.queue = newQueue(func(item workItem) bool {
+	order := &urgentFirst{isUrgent: func(item workItem) bool {
 		_, isNotified := s.notified.Load(item)
 		return isNotified
-	})
+	}}
+	s.queue = workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[workItem]{Queue: order})
 	return s
 }
 

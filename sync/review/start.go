@@ -220,7 +220,7 @@ func (res reviewResult) listWaitingClusters() (names []string) {
 		if !isKnown || state.UpToDate || res.plans[state.Cluster].hasEffect() {
 			continue
 		}
-		if res.impact.baseRulesInvalid || !res.impact.baseRules.EqualForPath(state.Path, res.impact.mergedRules, state.Path) {
+		if res.impact.baseRulesInvalid || !res.impact.baseRules.EqualForPath(state.Path, res.impact.mergedRules) {
 			names = append(names, state.Cluster)
 		}
 	}

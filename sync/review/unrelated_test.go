@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -40,8 +39,8 @@ func (h *countingHost) StickyComments(ctx context.Context, number int) (map[stri
 	return h.count().StickyComments(ctx, number)
 }
 
-func (h *countingHost) Comments(ctx context.Context, number int, since time.Time) ([]host.Comment, error) {
-	return h.count().Comments(ctx, number, since)
+func (h *countingHost) Comments(ctx context.Context, number int) ([]host.Comment, error) {
+	return h.count().Comments(ctx, number)
 }
 
 func (h *countingHost) Reviews(ctx context.Context, number int) ([]host.Review, error) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -164,7 +165,7 @@ func keepsNodes(edit changelog.Field) bool {
 func keepAllNodes(commits []changelog.Commit) bool {
 	edits := 0
 	for _, commit := range commits {
-		if commit.FieldsOmitted > 0 || slices.ContainsFunc(commit.Fields, func(edit changelog.Field) bool { return !keepsNodes(edit) }) {
+		if commit.FieldsOmitted > 0 || !lists.Every(commit.Fields, keepsNodes) {
 			return false
 		}
 		edits += len(commit.Fields)

@@ -133,16 +133,7 @@ func (p *Publisher) Update(ctx context.Context, c desired.Cluster, commit string
 
 // EndRemoved ends the rollouts of the clusters that a commit has removed.
 func (p *Publisher) EndRemoved(commit string, isRemoved func(cluster string) bool) {
-	var removed []string
-	p.Tracker.EndRemoved(commit, func(cluster string) bool {
-		if !isRemoved(cluster) {
-			return false
-		}
-		removed = append(removed, cluster)
-		return true
-	})
-
-	for _, cluster := range removed {
+	for _, cluster := range p.Tracker.EndRemoved(commit, isRemoved) {
 		p.publish(cluster)
 	}
 }

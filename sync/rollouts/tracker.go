@@ -138,13 +138,15 @@ func (t *Tracker) add(record Record) {
 	t.saveLocked(record.Cluster, records)
 }
 
-// EndRemoved ends the open records of the clusters that no longer have manifests.
-func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool) {
+// EndRemoved ends the open records of the clusters that no longer have manifests, and returns those clusters.
+func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool) (clusters []string) {
 	for _, r := range t.All() {
 		if r.IsOpen() && isRemoved(r.Cluster) {
 			t.Modify(r, func(r *Record) { r.endUnfinished(Superseded, "commit %.10s removed the manifests", commit) })
+			clusters = append(clusters, r.Cluster)
 		}
 	}
+	return clusters
 }
 
 // Modify applies change to the saved record that has record's ID. It does nothing if that record has been dropped.

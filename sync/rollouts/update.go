@@ -158,16 +158,12 @@ func (r *Record) nextState(s status.Status) State {
 	return InProgress
 }
 
-// endUnfinished ends a record whose manifests a commit has changed or removed. format has one verb, for that commit.
+// endUnfinished ends a record whose manifests a commit has changed or removed. format has one verb, for that commit. A halted
+// rollout keeps Halted as its result.
 func (r *Record) endUnfinished(result State, format, commit string) {
-	r.setUnfinished(result, format, commit)
-	r.Ended = currentTime()
-}
-
-// setUnfinished sets the result and its reason. A halted rollout keeps Halted as its result.
-func (r *Record) setUnfinished(result State, format, commit string) {
 	if r.State != Halted {
 		r.State = result
 		r.Reason = Reason{Message: fmt.Sprintf(format, commit)}
 	}
+	r.Ended = currentTime()
 }

@@ -112,10 +112,10 @@ type Verdict struct {
 	Outlook Outlook
 }
 
-// EqualForPath reports whether the rules in r for the manifest at path equal the rules in other for the manifest at otherPath.
-func (r Rules) EqualForPath(path string, other Rules, otherPath string) bool {
+// EqualForPath reports whether r and other have the same rules for the manifest at path.
+func (r Rules) EqualForPath(path string, other Rules) bool {
 	global := diffSummaries(r.summarizeGlobalRules(), other.summarizeGlobalRules())
-	environment := diffSummaries(r.EnvironmentFor(path).summarizeRules(), other.EnvironmentFor(otherPath).summarizeRules())
+	environment := diffSummaries(r.EnvironmentFor(path).summarizeRules(), other.EnvironmentFor(path).summarizeRules())
 	return len(global) == 0 && len(environment) == 0
 }
 

@@ -75,9 +75,6 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// maxDue bounds the triggers that webhooks can pile up. Beyond it, one trigger for all clusters replaces the webhook triggers.
-const maxDue = 1000
-
 // jitterDivisor limits the jitter of a delay to a tenth of it.
 const jitterDivisor = 10
 
@@ -136,15 +133,11 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 	}
 }
 
-// Wake makes a [Webhook] trigger due immediately, for one cluster or for all if cluster is empty.
-func (s *Schedule) Wake(cluster string) {
+// Wake makes a [Webhook] trigger due immediately, which polls the repository.
+func (s *Schedule) Wake() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.due) >= maxDue {
-		maps.DeleteFunc(s.due, func(t Trigger, _ time.Time) bool { return t.Reason == Webhook })
-		cluster = allClusters
-	}
-	s.setDue(Trigger{Reason: Webhook, Cluster: cluster}, time.Time{})
+	s.setDue(Trigger{Reason: Webhook}, time.Time{})
 }
 
 // isDue reports whether a trigger is about to fire. It must then be neither canceled nor postponed, because it may stand for an

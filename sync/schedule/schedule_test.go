@@ -116,9 +116,8 @@ func TestWebhookFiresImmediatelyAndKeepsThePendingRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, quietConfig())
 		s.RequeueSoon("ha")
-		time.AfterFunc(2*time.Second, func() { s.Wake("b"); s.Wake("a"); s.Wake("a"); s.Wake("") })
-		expectTriggers(t, takeTriggers(t, s, 5, func(Trigger) {}),
-			"0s poll", "2s webhook", "2s webhook a", "2s webhook b", "5s retry ha")
+		time.AfterFunc(2*time.Second, func() { s.Wake(); s.Wake() })
+		expectTriggers(t, takeTriggers(t, s, 3, func(Trigger) {}), "0s poll", "2s webhook", "5s retry ha")
 	})
 }
 
@@ -149,16 +148,6 @@ func TestJitterIsAtMostTenPercent(t *testing.T) {
 				t.Fatalf("delay = %v, want WaitInterval plus at most a tenth", d)
 			}
 		}
-	})
-}
-
-func TestTooManyWebhooksCollapseIntoOneTriggerForAllClusters(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSchedule(t, quietConfig())
-		for n := range maxDue + 1 {
-			s.Wake(fmt.Sprint("cluster-", n))
-		}
-		expectTriggers(t, takeTriggers(t, s, 2, func(Trigger) {}), "0s webhook", "0s poll")
 	})
 }
 

@@ -71,10 +71,7 @@ type PauseState struct {
 // a step that disrupts the cluster.
 func (s *Store) Pause(ctx context.Context) (*Pause, error) {
 	doc, err := s.PauseState(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return doc.Pause, nil
+	return doc.Pause, err
 }
 
 // PauseState reads the cluster's pause and its unaudited events in one request.

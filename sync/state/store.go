@@ -44,11 +44,7 @@ func New(notes kopsstore.Notes, prefix string) *Store { return &Store{notes: not
 // document that cannot be read or decoded is an error, never a zero value.
 func Get[T any](ctx context.Context, s *Store, name string) (value T, found bool, err error) {
 	value, etag, err := readDocument[T](ctx, s, name)
-	if err != nil {
-		var zero T
-		return zero, false, err
-	}
-	return value, etag != "", nil
+	return value, etag != "", err
 }
 
 // Update reads a document, applies change, and writes the result. If another writer came first, it starts over, a bounded number

@@ -35,7 +35,7 @@ type Input struct {
 	StaleRead condition.Condition
 	Drift     Drift
 
-	// AppliesPlan is set if the plan was applied. Otherwise Pause or Hold may give the reason.
+	// AppliesPlan is set if the plan was applied. Otherwise Pause or Blocker may give the reason.
 	AppliesPlan bool
 	Pause       condition.Condition
 	Blocker     Blocker
@@ -68,7 +68,7 @@ type Input struct {
 type Blocker struct {
 	Active bool
 	Reason condition.Condition
-	// Refused means that waiting does not end the hold.
+	// Refused means that waiting does not end it.
 	Refused bool
 	// Until is when the result of the rules will change. It is zero if that is unknown.
 	Until time.Time

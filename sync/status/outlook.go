@@ -13,10 +13,10 @@ type Outlook struct {
 	Exempt ExemptPart `json:"exempt,omitempty"`
 }
 
-// A ExemptPart is a part of a change that may go ahead of the rest.
+// An ExemptPart is a part of a change that may go ahead of the rest.
 type ExemptPart string
 
-// The values of [Remedy].
+// The values of [ExemptPart].
 const (
 	ExemptRevert  ExemptPart = "revert"
 	ExemptRestore ExemptPart = "restore"

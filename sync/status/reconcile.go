@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/etcd"
@@ -43,8 +44,8 @@ type Reconcile struct {
 	// Drift counts the resources that were changed outside Git, by the risk of correcting them.
 	Drift           map[diff.Risk]int
 	Images          Images
-	EtcdUsage       []EtcdUsage
-	EtcdMaintenance []EtcdAction
+	EtcdUsage       []health.EtcdUsage
+	EtcdMaintenance []etcd.MaintenanceAction
 	Change          Change
 }
 
@@ -82,40 +83,29 @@ type Step struct{ Effect, State string }
 // Images counts the instance groups whose AMI is outdated or deregistered.
 type Images struct{ Outdated, Deregistered int }
 
-// EtcdUsage is the database size and the quota of one etcd cluster, in bytes.
-type EtcdUsage struct {
-	Name               string
-	File, InUse, Quota int64
-	NoSpace            bool
-}
-
-// An EtcdAction is a compaction, a defragmentation or the disarming of an alarm.
-type EtcdAction struct {
-	Etcd, Operation string
-	Failed          bool
-}
-
-// EtcdOperations returns the possible values of [EtcdAction.Operation].
+// EtcdOperations returns the possible values of [etcd.MaintenanceAction.Operation].
 func EtcdOperations() []string { return etcd.MaintenanceOperations }
 
 func (in Input) describeReconcile(s Status) Reconcile {
 	reconcile := Reconcile{
-		Outcome:  in.classifyOutcome(s),
-		Requeue:  in.decideRequeue(),
-		Rest:     in.Report.Rollout.Rest,
-		PlanDone: in.isPlanDone(),
-		Gated:    in.Blocker.Active,
-		Refused:  in.isRefused() || in.Blocker.Refused,
-		Stuck:    in.isStuck(),
-		Halts:    slices.ContainsFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.Acted && r.Verb == action.VerbHalt }),
-		Observed: !in.hasFailure() || in.State.Topology.Len() > 0,
-		Paused:   in.Pause.IsSet(),
-		Stopped:  in.Stopped,
-		Deleted:  in.Deleted,
-		Steps:    in.listSteps(),
-		Drift:    in.countDrift(),
-		Images:   in.Images,
-		Change:   in.describeChange(),
+		Outcome:         in.classifyOutcome(s),
+		Requeue:         in.decideRequeue(),
+		Rest:            in.Report.Rollout.Rest,
+		PlanDone:        in.isPlanDone(),
+		Gated:           in.Blocker.Active,
+		Refused:         in.isRefused() || in.Blocker.Refused,
+		Stuck:           in.isStuck(),
+		Halts:           slices.ContainsFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.Acted && r.Verb == action.VerbHalt }),
+		Observed:        !in.hasFailure() || in.State.Topology.Len() > 0,
+		Paused:          in.Pause.IsSet(),
+		Stopped:         in.Stopped,
+		Deleted:         in.Deleted,
+		Steps:           in.listSteps(),
+		Drift:           in.countDrift(),
+		Images:          in.Images,
+		EtcdUsage:       in.Report.EtcdUsage(),
+		EtcdMaintenance: in.Report.Maintenance.Actions,
+		Change:          in.describeChange(),
 
 		CorrectedDrift: in.Drift.Corrected,
 	}
@@ -127,24 +117,6 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		reconcile.WaitCodes = append(reconcile.WaitCodes, wait.Code)
 	}
 
-	if seen := in.Report.ControlPlane; seen != nil {
-		for _, usage := range seen.EtcdUsage() {
-			reconcile.EtcdUsage = append(reconcile.EtcdUsage, EtcdUsage{
-				Name:    usage.Name,
-				File:    usage.File,
-				InUse:   usage.InUse,
-				Quota:   usage.Quota,
-				NoSpace: usage.NoSpace,
-			})
-		}
-	}
-	for _, action := range in.Report.Maintenance.Actions {
-		reconcile.EtcdMaintenance = append(reconcile.EtcdMaintenance, EtcdAction{
-			Etcd:      action.Etcd,
-			Operation: action.Operation,
-			Failed:    action.Failed,
-		})
-	}
 	return reconcile
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 )
@@ -45,8 +46,7 @@ func (e Editor) Edit(changes []Change) Edits {
 	session := e.newSession(changes)
 
 	edits := Edits{Files: session.files}
-	versions := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return !c.isVersion() })
-	images := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.isVersion() })
+	versions, images := lists.Partition(changes, Change.isVersion)
 	for _, change := range slices.Concat(versions, images) {
 		if session.wanted[change.Field] == "" {
 			continue

@@ -397,7 +397,7 @@ func testListComments(t *testing.T, g fixture) {
 		g.postComment(t, number, "bob", fmt.Sprintf("line %d", n))
 	}
 	id := g.postComment(t, number, "ada", "/quorate plan")
-	all, err := h.Comments(t.Context(), number, time.Time{})
+	all, err := h.Comments(t.Context(), number)
 	if err != nil || len(all) != 61 {
 		t.Fatalf("got %d comments and error %v, want 61 comments", len(all), err)
 	}
@@ -407,9 +407,9 @@ func testListComments(t *testing.T, g fixture) {
 	}
 	waitUntil(t, last.At.Add(1100*time.Millisecond)) // hosts' timestamps have a resolution of one second
 	g.updateComment(t, number, id, "/quorate edited")
-	recent, err := h.Comments(t.Context(), number, last.At.Add(time.Second))
-	if err != nil || len(recent) != 1 || recent[0].Body != "/quorate edited" || !recent[0].Edited {
-		t.Errorf("Comments() since the last comment = %+v, %v; want only the edited comment", recent, err)
+	all, err = h.Comments(t.Context(), number)
+	if err != nil || len(all) != 61 || all[60].Body != "/quorate edited" || !all[60].Edited {
+		t.Errorf("Comments() after an edit = %+v, %v; want the edited comment last", all, err)
 	}
 }
 

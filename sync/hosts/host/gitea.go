@@ -9,7 +9,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"code.gitea.io/sdk/gitea"
 
@@ -235,9 +234,9 @@ func (h *giteaHost) currentUser(ctx context.Context) (string, error) {
 }
 
 // listComments returns all comments at once, because Gitea does not paginate them.
-func (h *giteaHost) listComments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
+func (h *giteaHost) listComments(ctx context.Context, number, page int) ([]Comment, int, error) {
 	ctx = withLenientList[gitea.Comment](ctx)
-	opts := gitea.ListIssueCommentOptions{ListOptions: giteaOptions(page), Since: since}
+	opts := gitea.ListIssueCommentOptions{ListOptions: giteaOptions(page)}
 	items, resp, err := h.newClient(ctx).ListIssueComments(h.owner, h.name, int64(number), opts)
 	if err != nil {
 		return nil, 0, err

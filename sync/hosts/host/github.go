@@ -288,12 +288,9 @@ func (h *gitHub) currentUser(ctx context.Context) (string, error) {
 	return user.GetLogin(), nil
 }
 
-func (h *gitHub) listComments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
+func (h *gitHub) listComments(ctx context.Context, number, page int) ([]Comment, int, error) {
 	ctx = withLenientList[github.IssueComment](ctx)
 	opts := &github.IssueListCommentsOptions{ListOptions: gitHubOptions(page)}
-	if !since.IsZero() {
-		opts.Since = &since
-	}
 
 	items, resp, err := h.client.Issues.ListComments(ctx, h.owner, h.name, number, opts)
 	if err != nil {

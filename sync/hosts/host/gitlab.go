@@ -209,7 +209,7 @@ func (h *gitLab) currentUser(ctx context.Context) (string, error) {
 
 // listComments returns one page of a merge request's comments, with zero values for system notes and for internal notes, which
 // only project members can read.
-func (h *gitLab) listComments(ctx context.Context, number int, _ time.Time, page int) ([]Comment, int, error) {
+func (h *gitLab) listComments(ctx context.Context, number, page int) ([]Comment, int, error) {
 	ctx = withLenientList[gitlab.Note](ctx)
 	opts := &gitlab.ListMergeRequestNotesOptions{ListOptions: gitLabOptions(page), Sort: new("asc")}
 	items, resp, err := h.client.Notes.ListMergeRequestNotes(h.path, int64(number), opts, gitlab.WithContext(ctx))

@@ -45,8 +45,8 @@ type Host interface {
 	// StickyComments returns the comments that UpsertComment has posted on a pull request, by name.
 	StickyComments(ctx context.Context, number int) (map[string]Comment, error)
 
-	// Comments lists the comments on a pull request that were created or edited at or after since, oldest first.
-	Comments(ctx context.Context, number int, since time.Time) ([]Comment, error)
+	// Comments lists the comments on a pull request by the time of their last edit, oldest first.
+	Comments(ctx context.Context, number int) ([]Comment, error)
 
 	// Role returns a user's permission level in the repository, or None for an unknown user.
 	Role(ctx context.Context, user string) (Role, error)

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -32,7 +31,7 @@ type forge interface {
 
 	// currentUser returns the login that our comments appear under.
 	currentUser(ctx context.Context) (string, error)
-	listComments(ctx context.Context, number int, since time.Time, page int) (all []Comment, next int, err error)
+	listComments(ctx context.Context, number, page int) (all []Comment, next int, err error)
 	createComment(ctx context.Context, number int, body string) error
 	editComment(ctx context.Context, number int, id int64, body string) error
 	deleteComment(ctx context.Context, number int, id int64) error
@@ -116,10 +115,7 @@ func (h hostedRepo) PullRequests(ctx context.Context, branch string) ([]PullRequ
 	}
 
 	all, err = resolveBaseCommits(ctx, all, branch, h.branchTip)
-	if err != nil {
-		return nil, h.wrapError(ctx, operation, err)
-	}
-	return all, nil
+	return all, h.wrapError(ctx, operation, err)
 }
 
 func (h hostedRepo) PullRequest(ctx context.Context, number int) (PullRequest, error) {
@@ -155,14 +151,17 @@ func (h hostedRepo) Merged(ctx context.Context, branch, commit string) (PullRequ
 	return pr, nil
 }
 
-func (h hostedRepo) Comments(ctx context.Context, number int, since time.Time) ([]Comment, error) {
+func (h hostedRepo) Comments(ctx context.Context, number int) ([]Comment, error) {
 	all, err := readAllPages(maxComments, func(page int) ([]Comment, int, error) {
-		return h.listComments(ctx, number, since, page)
+		return h.listComments(ctx, number, page)
 	})
 	if err != nil {
 		return nil, h.wrapError(ctx, "read the comments of "+h.describePullRequest(number), err)
 	}
-	return commentsSince(all, since), nil
+
+	all = slices.DeleteFunc(all, func(c Comment) bool { return c == Comment{} })
+	slices.SortStableFunc(all, func(a, b Comment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
+	return all, nil
 }
 
 func (h hostedRepo) Reviews(ctx context.Context, number int) ([]Review, error) {
@@ -229,10 +228,7 @@ func ParseMergeGroup(ref, branch string) (number int, ok bool) {
 		return 0, false
 	}
 
-	number, err := strconv.Atoi(match[1])
-	if err != nil {
-		return 0, false
-	}
+	number, _ = strconv.Atoi(match[1]) // nine digits always parse
 	return number, true
 }
 
@@ -257,10 +253,7 @@ func (h hostedRepo) MergeGroups(ctx context.Context, branch string) ([]PullReque
 	}
 
 	groups, err = resolveBaseCommits(ctx, groups, branch, h.branchTip)
-	if err != nil {
-		return nil, h.wrapError(ctx, operation, err)
-	}
-	return groups, nil
+	return groups, h.wrapError(ctx, operation, err)
 }
 
 // Limits on lists that users can make arbitrarily long.
@@ -350,11 +343,4 @@ func convertAll[From, To any](all []*From, convertOne func(*From) To) []To {
 		out = append(out, convertOne(from))
 	}
 	return out
-}
-
-// commentsSince returns the comments that were created or edited at or after since, oldest first. It drops zero values.
-func commentsSince(all []Comment, since time.Time) []Comment {
-	all = slices.DeleteFunc(all, func(c Comment) bool { return c == Comment{} || c.At.Before(since) })
-	slices.SortStableFunc(all, func(a, b Comment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
-	return all
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -68,7 +67,7 @@ func callAllMethods(t *testing.T, h host.Host) []error {
 			t.Errorf("%s: got an invalid pull request: %+v", h, pr)
 		}
 	}
-	_, err3 := h.Comments(t.Context(), 1, time.Time{})
+	_, err3 := h.Comments(t.Context(), 1)
 	role, err4 := h.Role(t.Context(), "ada")
 	if role < host.None || role > host.Admin {
 		t.Errorf("%s: got an invalid role: %v", h, role)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -81,7 +80,7 @@ func TestOneBadCommentAffectsNoOther(t *testing.T) {
 
 	for _, kind := range []host.Kind{host.GitHub, host.GitLab, host.Gitea} {
 		t.Run(string(kind), func(t *testing.T) {
-			comments, err := api.open(t, kind).Comments(t.Context(), 1, time.Time{})
+			comments, err := api.open(t, kind).Comments(t.Context(), 1)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
@@ -22,9 +21,7 @@ func (plainGit) StickyComments(context.Context, int) (map[string]Comment, error)
 	return nil, errNoPullRequests
 }
 
-func (plainGit) Comments(context.Context, int, time.Time) ([]Comment, error) {
-	return nil, errNoPullRequests
-}
+func (plainGit) Comments(context.Context, int) ([]Comment, error) { return nil, errNoPullRequests }
 
 func (plainGit) Role(context.Context, string) (Role, error) { return None, nil }
 

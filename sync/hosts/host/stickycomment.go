@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 )
 
 // StickyComment is a pull request comment that is updated in place rather than posted again.
@@ -99,7 +98,7 @@ func (h hostedRepo) listOwnComments(ctx context.Context, number int) ([]Comment,
 		return nil, &Error{Class: ErrUnavailable, Detail: "it does not say to which user the credentials belong"}
 	}
 
-	all, err := h.Comments(ctx, number, time.Time{})
+	all, err := h.Comments(ctx, number)
 	if err != nil {
 		return nil, err
 	}

@@ -62,7 +62,7 @@ type fakeThread struct {
 
 func (*fakeThread) currentUser(context.Context) (string, error) { return "Robot", nil }
 
-func (th *fakeThread) listComments(context.Context, int, time.Time, int) ([]Comment, int, error) {
+func (th *fakeThread) listComments(context.Context, int, int) ([]Comment, int, error) {
 	return slices.Clone(th.comments), 0, nil
 }
 

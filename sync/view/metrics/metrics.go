@@ -6,11 +6,13 @@ package metrics
 
 import (
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/quorate/quorate/internal/kopsbin"
@@ -72,132 +74,122 @@ var reconcileBuckets = []float64{0.5, 1, 2, 5, 10, 20, 60, 120, 300, 900}
 
 // New creates and registers all metrics, including those of the process and the Go runtime.
 func New(version string) *Metrics {
-	m := &Metrics{
-		registry:   prometheus.NewRegistry(),
-		reconciles: newCounter("reconciles_total", "Number of reconciles, by outcome.", "cluster", "outcome"),
-		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name:    "quorate_reconcile_seconds",
-			Help:    "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.",
-			Buckets: reconcileBuckets,
-		}, []string{"cluster"}),
+	m := &Metrics{registry: prometheus.NewRegistry()}
+	m.reconciles = m.newCounter("reconciles_total", "Number of reconciles, by outcome.", "cluster", "outcome")
+	m.reconcileSeconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		Name:    "quorate_reconcile_seconds",
+		Help:    "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.",
+		Buckets: reconcileBuckets,
+	}, []string{"cluster"})
+	m.addVec(m.reconcileSeconds.MetricVec, "cluster")
 
-		converged: newGauge("converged_timestamp_seconds",
-			"Last time the cluster was healthy and matched its manifests.",
-			"cluster"),
-		due: newGauge("due_timestamp_seconds",
-			"Time by which the next reconcile of the cluster is due.",
-			"cluster"),
-		sync: newGauge("sync",
-			"1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.",
-			"cluster", "state"),
-		steps: newCounter("steps_total",
-			"Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.",
-			"effect", "outcome"),
-		waits: newCounter("waits_total",
-			"Number of times a reconcile had to wait, by condition code.",
-			"reason"),
+	m.converged = m.newGauge("converged_timestamp_seconds",
+		"Last time the cluster was healthy and matched its manifests.",
+		"cluster")
+	m.due = m.newGauge("due_timestamp_seconds",
+		"Time by which the next reconcile of the cluster is due.",
+		"cluster")
+	m.sync = m.newGauge("sync",
+		"1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.",
+		"cluster", "state")
+	m.steps = m.newCounter("steps_total",
+		"Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.",
+		"effect", "outcome")
+	m.waits = m.newCounter("waits_total",
+		"Number of times a reconcile had to wait, by condition code.",
+		"reason")
 
-		health: newGauge("health",
-			"1 for the state of the cluster's health: Healthy, Degraded, Down or Unknown.",
-			"cluster", "state"),
-		healthExpected: newGauge("health_expected",
-			"1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.",
-			"cluster"),
-		lastingFailures: newGauge("health_lasting_failures",
-			"Number of nodes, pods and other parts that have each been failing for long enough to be notified.",
-			"cluster"),
-		workers: newGauge("workers",
-			"Number of nodes that the cluster should have outside its control plane.",
-			"cluster"),
-		failedWorkers: newGauge("workers_failed",
-			"Number of workers that are known to be down or missing, without those that are starting or being replaced on schedule.",
-			"cluster"),
-		quorumMargin: newGauge("quorum_margin",
-			"Number of etcd members that can fail before quorum is lost: "+
-				"1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.",
-			"cluster", "etcd"),
-		unhealthyMembers: newGauge("etcd_unhealthy_members",
-			"Number of voting etcd members that are unhealthy or whose health is unknown.",
-			"cluster", "etcd"),
+	m.health = m.newGauge("health",
+		"1 for the state of the cluster's health: Healthy, Degraded, Down or Unknown.",
+		"cluster", "state")
+	m.healthExpected = m.newGauge("health_expected",
+		"1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.",
+		"cluster")
+	m.lastingFailures = m.newGauge("health_lasting_failures",
+		"Number of nodes, pods and other parts that have each been failing for long enough to be notified.",
+		"cluster")
+	m.workers = m.newGauge("workers",
+		"Number of nodes that the cluster should have outside its control plane.",
+		"cluster")
+	m.failedWorkers = m.newGauge("workers_failed",
+		"Number of workers that are known to be down or missing, without those that are starting or being replaced on schedule.",
+		"cluster")
+	m.quorumMargin = m.newGauge("quorum_margin",
+		"Number of etcd members that can fail before quorum is lost: "+
+			"1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.",
+		"cluster", "etcd")
+	m.unhealthyMembers = m.newGauge("etcd_unhealthy_members",
+		"Number of voting etcd members that are unhealthy or whose health is unknown.",
+		"cluster", "etcd")
 
-		backup: newGauge("backup_timestamp_seconds",
-			"Time of the latest etcd backup or snapshot, or 0 if there is none.",
-			"cluster", "etcd"),
-		backupMaxAge: newGauge("backup_max_age_seconds",
-			"Age at which an etcd backup is stale: twice its backupInterval, and at least two hours.",
-			"cluster", "etcd"),
-		verification: newGauge("backup_verification",
-			"1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.",
-			"cluster", "result"),
-		certificate: newGauge("certificate_end_timestamp_seconds",
-			"Earliest certificate expiry time, by type: api-server, kubelet or authority.",
-			"cluster", "certificate"),
+	m.backup = m.newGauge("backup_timestamp_seconds",
+		"Time of the latest etcd backup or snapshot, or 0 if there is none.",
+		"cluster", "etcd")
+	m.backupMaxAge = m.newGauge("backup_max_age_seconds",
+		"Age at which an etcd backup is stale: twice its backupInterval, and at least two hours.",
+		"cluster", "etcd")
+	m.verification = m.newGauge("backup_verification",
+		"1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.",
+		"cluster", "result")
+	m.certificate = m.newGauge("certificate_end_timestamp_seconds",
+		"Earliest certificate expiry time, by type: api-server, kubelet or authority.",
+		"cluster", "certificate")
 
-		awsCalls: newCounter("aws_calls_total",
-			"Number of completed AWS requests, including retries.",
-			"service", "operation"),
-		awsThrottles: newCounter("aws_throttles_total",
-			"Number of requests that AWS throttled.",
-			"service", "operation"),
-		rateLimit: newGauge("aws_rate_limit",
-			"Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.",
-			"account", "region", "family"),
-		rateLimitWait: newCounter("aws_rate_limit_wait_seconds_total",
-			"Time that requests waited for Quorate's own rate limit.",
-			"account", "region", "family"),
+	m.awsCalls = m.newCounter("aws_calls_total",
+		"Number of completed AWS requests, including retries.",
+		"service", "operation")
+	m.awsThrottles = m.newCounter("aws_throttles_total",
+		"Number of requests that AWS throttled.",
+		"service", "operation")
+	m.rateLimit = m.newGauge("aws_rate_limit",
+		"Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.",
+		"account", "region", "family")
+	m.rateLimitWait = m.newCounter("aws_rate_limit_wait_seconds_total",
+		"Time that requests waited for Quorate's own rate limit.",
+		"account", "region", "family")
 
-		drift: newGauge("drift_changes",
-			"Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.",
-			"cluster", "class"),
-		images: newGauge("image_groups",
-			"Number of instance groups, by the state of their AMI: "+
-				"outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.",
-			"cluster", "state"),
-		stopped: newGauge("stopped",
-			"1 if the cluster was stopped on purpose through its manifests.",
-			"cluster"),
+	m.drift = m.newGauge("drift_changes",
+		"Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.",
+		"cluster", "class")
+	m.images = m.newGauge("image_groups",
+		"Number of instance groups, by the state of their AMI: "+
+			"outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.",
+		"cluster", "state")
+	m.stopped = m.newGauge("stopped",
+		"1 if the cluster was stopped on purpose through its manifests.",
+		"cluster")
 
-		notifications: newCounter("notifications_total",
-			"Number of notifications, by outcome: sent or given-up.",
-			"service", "outcome"),
-		unpushedRecords: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_audit_records_unpushed",
-			Help: "Audit records that the last push to Git failed to deliver.",
-		}),
-		reviewsFailing: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_reviews_failing",
-			Help: "1 if the pull requests cannot be listed, or if the review of one fails or cannot be posted.",
-		}),
-		leading: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_leading",
-			Help: "1 if this replica is the leader, 0 if it is a standby.",
-		}),
-	}
+	m.notifications = m.newCounter("notifications_total",
+		"Number of notifications, by outcome: sent or given-up.",
+		"service", "outcome")
+	m.unpushedRecords = promauto.With(m.registry).NewGauge(prometheus.GaugeOpts{
+		Name: "quorate_audit_records_unpushed",
+		Help: "Audit records that the last push to Git failed to deliver.",
+	})
+	m.reviewsFailing = promauto.With(m.registry).NewGauge(prometheus.GaugeOpts{
+		Name: "quorate_reviews_failing",
+		Help: "1 if the pull requests cannot be listed, or if the review of one fails or cannot be posted.",
+	})
+	m.leading = promauto.With(m.registry).NewGauge(prometheus.GaugeOpts{
+		Name: "quorate_leading",
+		Help: "1 if this replica is the leader, 0 if it is a standby.",
+	})
 
-	m.register(version)
+	m.addProcessMetrics(version)
 	m.addEtcdMetrics()
 	return m
 }
 
-// register adds the metrics to the registry, together with those that need no field because they are constant or computed.
-func (m *Metrics) register(version string) {
-	build := newGauge("build_info", "Always 1. The label has Quorate's version.", "version")
+// addProcessMetrics registers the metrics that need no field, because they are constant or computed at each scrape.
+func (m *Metrics) addProcessMetrics(version string) {
+	build := m.newGauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "quorate_statuses_spooled",
 		Help: "Number of commit statuses queued for the Git host.",
 	}, m.countSpooledStatuses)
 
-	m.registry.MustRegister(
-		m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits,
-		m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers,
-		m.lastingFailures, m.workers, m.failedWorkers,
-		m.backup, m.backupMaxAge, m.verification, m.certificate,
-		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait,
-		m.drift, m.images, m.stopped, m.reviewsFailing,
-		m.notifications, m.unpushedRecords, m.leading, build, spooled,
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-	)
+	m.registry.MustRegister(spooled, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 
 	for command := range kopsbin.RunCounts() {
 		opts := prometheus.CounterOpts{
@@ -208,22 +200,26 @@ func (m *Metrics) register(version string) {
 		countRuns := func() float64 { return float64(kopsbin.RunCounts()[command]) }
 		m.registry.MustRegister(prometheus.NewCounterFunc(opts, countRuns))
 	}
+}
 
-	m.perCluster = []*prometheus.MetricVec{
-		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec,
-		m.health.MetricVec, m.healthExpected.MetricVec, m.quorumMargin.MetricVec, m.unhealthyMembers.MetricVec,
-		m.lastingFailures.MetricVec, m.workers.MetricVec, m.failedWorkers.MetricVec,
-		m.backup.MetricVec, m.backupMaxAge.MetricVec, m.verification.MetricVec, m.certificate.MetricVec,
-		m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
+func (m *Metrics) newCounter(name, help string, labels ...string) *prometheus.CounterVec {
+	vec := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_" + name, Help: help}, labels)
+	m.addVec(vec.MetricVec, labels...)
+	return vec
+}
+
+func (m *Metrics) newGauge(name, help string, labels ...string) *prometheus.GaugeVec {
+	vec := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_" + name, Help: help}, labels)
+	m.addVec(vec.MetricVec, labels...)
+	return vec
+}
+
+// addVec registers a metric that has these labels.
+func (m *Metrics) addVec(vec *prometheus.MetricVec, labels ...string) {
+	m.registry.MustRegister(vec)
+	if slices.Contains(labels, "cluster") {
+		m.perCluster = append(m.perCluster, vec)
 	}
-}
-
-func newCounter(name, help string, labels ...string) *prometheus.CounterVec {
-	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_" + name, Help: help}, labels)
-}
-
-func newGauge(name, help string, labels ...string) *prometheus.GaugeVec {
-	return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_" + name, Help: help}, labels)
 }
 
 // Handler returns the handler that Prometheus scrapes.

@@ -96,28 +96,23 @@ type etcdMetrics struct {
 
 // addEtcdMetrics creates and registers the etcd metrics.
 func (m *Metrics) addEtcdMetrics() {
-	etcd := etcdMetrics{
-		size: newGauge("etcd_database_bytes",
+	m.etcd = etcdMetrics{
+		size: m.newGauge("etcd_database_bytes",
 			"Size of the largest database file of an etcd cluster. The quota applies to this size.",
 			"cluster", "etcd"),
-		inUse: newGauge("etcd_database_in_use_bytes",
+		inUse: m.newGauge("etcd_database_in_use_bytes",
 			"Size that the largest database would have after a defragmentation.",
 			"cluster", "etcd"),
-		quota: newGauge("etcd_quota_bytes",
+		quota: m.newGauge("etcd_quota_bytes",
 			"Smallest quota among the members of an etcd cluster.",
 			"cluster", "etcd"),
-		noSpace: newGauge("etcd_nospace",
+		noSpace: m.newGauge("etcd_nospace",
 			"1 while etcd has the NOSPACE alarm and rejects writes.",
 			"cluster", "etcd"),
-		actions: newCounter("etcd_maintenance_total",
+		actions: m.newCounter("etcd_maintenance_total",
 			"Number of maintenance operations, by operation (compact, defragment or disarm) and outcome (done or failed).",
 			"cluster", "etcd", "operation", "outcome"),
 	}
-
-	m.registry.MustRegister(etcd.size, etcd.inUse, etcd.quota, etcd.noSpace, etcd.actions)
-	m.etcd = etcd
-	m.perCluster = append(m.perCluster,
-		etcd.size.MetricVec, etcd.inUse.MetricVec, etcd.quota.MetricVec, etcd.noSpace.MetricVec, etcd.actions.MetricVec)
 }
 
 // recordReconcile updates the etcd metrics from one reconcile. It removes the gauges if the reconcile did not measure etcd.

@@ -205,7 +205,6 @@ func (b *Board) clusterLocked(name string) Cluster {
 	}
 	cluster.OutlookText = cluster.Outlook.Describe(b.now())
 
-	cluster.Running = nil
 	cluster.Pause = b.pauses[name]
 	cluster.Rollouts = b.rollouts[name]
 	cluster.Backups = b.backups[name]
