@@ -28,7 +28,6 @@ func (e env) alarms() kindHandler {
 			{
 				fields: []string{anyField},
 				update: a.putAlarm,
-				when:   onChange,
 			},
 		},
 		remove: sdkCall(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -36,19 +37,17 @@ func (e env) autoScalingGroups() kindHandler {
 		// should be suspended never acts on the new settings.
 		updaters: []fieldUpdater[topology.AutoScalingGroup]{
 			{
-				fields: []string{"suspendedProcesses"},
-				update: g.suspendWanted,
-				when:   onCreateAndChange,
+				fields:      []string{"suspendedProcesses"},
+				update:      g.suspendWanted,
+				afterCreate: true,
 			},
 			{
 				fields: []string{"max"},
 				update: g.checkNewMaxSize,
-				when:   onChange,
 			},
 			{
 				fields: []string{"warmPool"},
 				update: g.removeWarmPool,
-				when:   onChange,
 			},
 			{
 				fields: []string{
@@ -56,32 +55,28 @@ func (e env) autoScalingGroups() kindHandler {
 					"capacityRebalance", "balancerHealth", "subnets", "mixed",
 				},
 				update: g.updateSettings,
-				when:   onChange,
 			},
 			{
 				fields: []string{"targetGroups"},
 				update: g.setTargetGroups,
-				when:   onChange,
 			},
 			{
 				fields: []string{"classicLoadBalancers"},
 				update: g.setClassicELBs,
-				when:   onChange,
 			},
 			{
-				fields: []string{"metrics"},
-				update: g.setMetrics,
-				when:   onCreateAndChange,
+				fields:      []string{"metrics"},
+				update:      g.setMetrics,
+				afterCreate: true,
 			},
 			{
 				fields: []string{"suspendedProcesses"},
 				update: g.resumeUnwanted,
-				when:   onChange,
 			},
 			{
-				fields: []string{"warmPool"},
-				update: g.putWarmPool,
-				when:   onCreateAndChange,
+				fields:      []string{"warmPool"},
+				update:      g.putWarmPool,
+				afterCreate: true,
 			},
 		},
 		remove: func(context.Context, task[topology.AutoScalingGroup]) error {
@@ -209,7 +204,7 @@ func (g Groups) keepSurge(ctx context.Context, want topology.AutoScalingGroup) (
 // The target groups to detach are compared by ARN, not by Quorate's name for them. If AWS failed to list one of the cluster's
 // target groups, Quorate took it for an external one under another name, and it may in fact be the desired one.
 func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	attach := t.idsOf(difference(t.want.TargetGroups, t.have.TargetGroups))
+	attach := t.idsOf(lists.Subtract(t.want.TargetGroups, t.have.TargetGroups))
 	err := awsapi.ForEachBatch(attach, awsapi.MaxAttachedBalancers, func(batch []string) error {
 		_, err := g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{
 			AutoScalingGroupName: &t.id,
@@ -221,7 +216,7 @@ func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScaling
 		return err
 	}
 
-	detach := difference(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups))
+	detach := lists.Subtract(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups))
 	return awsapi.ForEachBatch(detach, awsapi.MaxAttachedBalancers, func(batch []string) error {
 		_, err := g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{
 			AutoScalingGroupName: &t.id,
@@ -234,7 +229,7 @@ func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScaling
 // setClassicELBs attaches the new Classic load balancers before it detaches the old ones. It detaches only those that the cluster
 // does not own. The cluster's own stays attached until Quorate deletes it.
 func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	attach := t.idsOf(difference(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers))
+	attach := t.idsOf(lists.Subtract(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers))
 	err := awsapi.ForEachBatch(attach, awsapi.MaxAttachedBalancers, func(batch []string) error {
 		_, err := g.api.AttachLoadBalancers(ctx, &autoscaling.AttachLoadBalancersInput{
 			AutoScalingGroupName: &t.id,
@@ -246,7 +241,7 @@ func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingG
 		return err
 	}
 
-	unwanted := difference(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers)
+	unwanted := lists.Subtract(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers)
 	foreign := slices.DeleteFunc(unwanted, func(ref topology.Ref) bool { return ref.Kind == topology.KindClassicELB })
 	return awsapi.ForEachBatch(t.idsOf(foreign), awsapi.MaxAttachedBalancers, func(batch []string) error {
 		_, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
@@ -259,7 +254,7 @@ func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingG
 
 // setMetrics enables and disables group metrics. It never sends an empty list, which AWS would read as all metrics.
 func (g Groups) setMetrics(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	if missing := difference(t.want.Metrics, t.have.Metrics); len(missing) > 0 {
+	if missing := lists.Subtract(t.want.Metrics, t.have.Metrics); len(missing) > 0 {
 		_, err := g.api.EnableMetricsCollection(ctx, &autoscaling.EnableMetricsCollectionInput{
 			AutoScalingGroupName: &t.id,
 			Granularity:          aws.String("1Minute"),
@@ -270,7 +265,7 @@ func (g Groups) setMetrics(ctx context.Context, t task[topology.AutoScalingGroup
 		}
 	}
 
-	unwanted := difference(t.have.Metrics, t.want.Metrics)
+	unwanted := lists.Subtract(t.have.Metrics, t.want.Metrics)
 	if len(unwanted) == 0 {
 		return nil
 	}
@@ -282,11 +277,11 @@ func (g Groups) setMetrics(ctx context.Context, t task[topology.AutoScalingGroup
 }
 
 func (g Groups) suspendWanted(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	return g.Suspend(ctx, t.id, difference(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
+	return g.Suspend(ctx, t.id, lists.Subtract(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
 }
 
 func (g Groups) resumeUnwanted(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	return g.Resume(ctx, t.id, difference(t.have.SuspendedProcesses, t.want.SuspendedProcesses))
+	return g.Resume(ctx, t.id, lists.Subtract(t.have.SuspendedProcesses, t.want.SuspendedProcesses))
 }
 
 // checkNewMaxSize returns a wait error if the group has grown beyond its new maximum size since the plan was made. Auto Scaling

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -62,7 +63,7 @@ func (b BootFiles) archiveFiles(ctx context.Context, ids topology.Bindings, grou
 // writeFiles writes boot files to the paths that instances read. nodeupconfig.yaml is written last. Instances wait for that
 // file, so they never combine it with older versions of the other files.
 func (b BootFiles) writeFiles(ctx context.Context, ids topology.Bindings, files []topology.BootFile) error {
-	others, configuration := splitConfigFiles(files)
+	configuration, others := lists.Partition(files, topology.BootFile.IsNodeupConfig)
 	for _, file := range slices.Concat(others, configuration) {
 		location, err := resolveStorePath(ids, file.Path)
 		if err != nil {
@@ -73,18 +74,6 @@ func (b BootFiles) writeFiles(ctx context.Context, ids topology.Bindings, files 
 		}
 	}
 	return nil
-}
-
-// splitConfigFiles separates nodeupconfig.yaml, whose hash instances verify, from the other boot files.
-func splitConfigFiles(files []topology.BootFile) (others, configuration []topology.BootFile) {
-	for _, file := range files {
-		if file.IsNodeupConfig() {
-			configuration = append(configuration, file)
-		} else {
-			others = append(others, file)
-		}
-	}
-	return others, configuration
 }
 
 // Read returns a group's archived boot files for a launch template version, or none if the state store's location is unknown.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -30,27 +31,24 @@ func (e env) classicELBs() kindHandler {
 			{
 				fields: []string{"securityGroups"},
 				update: l.setSecurityGroups,
-				when:   onChange,
 			},
 			{
 				fields: []string{"subnets"},
 				update: l.addSubnets,
-				when:   onChange,
 			},
 			{
 				fields: []string{"listeners"},
 				update: l.setListeners,
-				when:   onChange,
 			},
 			{
-				fields: []string{"healthCheck"},
-				update: l.setHealthCheck,
-				when:   onCreateAndChange,
+				fields:      []string{"healthCheck"},
+				update:      l.setHealthCheck,
+				afterCreate: true,
 			},
 			{
-				fields: []string{"crossZone", "idleTimeout", "drainingTimeout", "accessLog"},
-				update: l.setAttributes,
-				when:   onCreateAndChange,
+				fields:      []string{"crossZone", "idleTimeout", "drainingTimeout", "accessLog"},
+				update:      l.setAttributes,
+				afterCreate: true,
 			},
 		},
 		remove:   l.remove,
@@ -125,7 +123,7 @@ func (l classicELBs) setSecurityGroups(ctx context.Context, t task[topology.Clas
 func (l classicELBs) addSubnets(ctx context.Context, t task[topology.ClassicELB]) error {
 	_, err := l.clients.ClassicELB.AttachLoadBalancerToSubnets(ctx, &classicelb.AttachLoadBalancerToSubnetsInput{
 		LoadBalancerName: &t.id,
-		Subnets:          t.idsOf(difference(t.want.Subnets, t.have.Subnets)),
+		Subnets:          t.idsOf(lists.Subtract(t.want.Subnets, t.have.Subnets)),
 	})
 	return err
 }
@@ -194,9 +192,9 @@ func (l classicELBs) updateTags(ctx context.Context, name string, tags tagChange
 func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicELB]) error {
 	api := l.clients.ClassicELB
 	added := withoutPortsOf(t.want.Listeners, t.have.Listeners)
-	addedOrChanged := difference(t.want.Listeners, t.have.Listeners)
+	addedOrChanged := lists.Subtract(t.want.Listeners, t.have.Listeners)
 
-	for _, listener := range difference(addedOrChanged, added) {
+	for _, listener := range lists.Subtract(addedOrChanged, added) {
 		_, err := api.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
 			LoadBalancerName: &t.id,
 			LoadBalancerPort: int32(listener.Port),

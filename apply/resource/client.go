@@ -44,7 +44,6 @@ type Client struct {
 
 	env
 	handlers  map[topology.Kind]kindHandler
-	created   creation.Log
 	creations *creationTracker
 	store     *stateStore
 
@@ -66,7 +65,6 @@ func New(cfg Config) *Client {
 	c := &Client{
 		env:       e,
 		handlers:  kindHandlers(e),
-		created:   cfg.Created,
 		creations: newCreationTracker(cfg),
 		store:     newStateStore(e.clients.S3),
 		ids:       cfg.Bindings.Clone(),

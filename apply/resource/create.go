@@ -38,7 +38,7 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 		return err
 	}
 
-	previous, logged := c.created[ref]
+	previous, logged := c.creations.earlier[ref]
 	couldDuplicate := logged && creation.CanDuplicate(ref.Kind)
 	// Requesting a launch template again is pointless: its client token would only return the same ID.
 	templateCreated := previous.ID != "" && ref.Kind == topology.KindLaunchTemplate
@@ -208,25 +208,16 @@ func (t *creationTracker) save(ctx context.Context) error {
 // tokenWindow is how long a client token is reused. After that, a resource that a user has deleted can be created again.
 const tokenWindow = 15 * time.Minute
 
-// clientTokens derives the idempotency tokens of one cluster at one commit. A token makes it safe for the SDK to retry a request.
+// deriveToken returns the idempotency token for a request that creates ref. A token makes it safe for the SDK to retry a request.
 // Later reconciles avoid duplicates differently: they read a list of recent create requests from the state store.
 //
 // A token depends on the cluster, the commit, the resource, all request parameters and the current [tokenWindow]. It also
 // depends on the IDs of deleted or failed resources that earlier tokens returned. So a deleted NAT gateway is replaced at once,
 // although it stays visible for an hour.
-type clientTokens struct {
-	cluster, commit string
-	now             func() time.Time
-}
-
-func (e env) clientTokens() clientTokens {
-	return clientTokens{cluster: e.cluster, commit: e.commit, now: e.now}
-}
-
-// derive returns the token for a request that creates ref. params are the request without its token, and anything else that
-// distinguishes this creation from others.
-func (t clientTokens) derive(ref topology.Ref, params ...any) (string, error) {
-	content, err := json.Marshal([]any{t.cluster, t.commit, ref, t.now().Truncate(tokenWindow).Unix(), params})
+//
+// params are the request without its token, and anything else that distinguishes this creation from others.
+func (e env) deriveToken(ref topology.Ref, params ...any) (string, error) {
+	content, err := json.Marshal([]any{e.cluster, e.commit, ref, e.now().Truncate(tokenWindow).Unix(), params})
 	if err != nil {
 		return "", fmt.Errorf("derive a client token: %w", err)
 	}
@@ -254,7 +245,7 @@ const maxTokenAttempts = 8
 // createWithToken calls create with a client token, and returns the ID of the resource. If the token returns a resource that has
 // since been deleted, it retries with a new token. If AWS does not show the resource yet, it returns both the ID and a
 // [condition.WaitError]. It also returns the ID if the resource's state cannot be read.
-func (t clientTokens) createWithToken(
+func (e env) createWithToken(
 	ctx context.Context,
 	ref topology.Ref,
 	input any,
@@ -263,7 +254,7 @@ func (t clientTokens) createWithToken(
 ) (string, error) {
 	var deadIDs []string
 	for range maxTokenAttempts {
-		token, err := t.derive(ref, input, deadIDs)
+		token, err := e.deriveToken(ref, input, deadIDs)
 		if err != nil {
 			return "", err
 		}

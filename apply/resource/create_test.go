@@ -16,24 +16,24 @@ import (
 func TestTokenIsEqualOnlyForTheSameRequest(t *testing.T) {
 	moment := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 	at := func(d time.Duration) func() time.Time { return func() time.Time { return moment.Add(d) } }
-	first := clientTokens{testCluster, "c0ffee", at(0)}
+	first := env{cluster: testCluster, commit: "c0ffee", now: at(0)}
 	for _, c := range []struct {
 		name   string
-		tokens clientTokens
+		tokens env
 		ref    topology.Ref
 		params any
 		same   bool
 	}{
-		{"again a moment later", clientTokens{testCluster, "c0ffee", at(tokenWindow - time.Second)}, aVPC().Ref(), "vpc-1", true},
-		{"in the next window", clientTokens{testCluster, "c0ffee", at(tokenWindow)}, aVPC().Ref(), "vpc-1", false},
-		{"at another commit", clientTokens{testCluster, "decaf", at(0)}, aVPC().Ref(), "vpc-1", false},
-		{"for another cluster", clientTokens{"other.example.com", "c0ffee", at(0)}, aVPC().Ref(), "vpc-1", false},
+		{"again a moment later", env{cluster: testCluster, commit: "c0ffee", now: at(tokenWindow - time.Second)}, aVPC().Ref(), "vpc-1", true},
+		{"in the next window", env{cluster: testCluster, commit: "c0ffee", now: at(tokenWindow)}, aVPC().Ref(), "vpc-1", false},
+		{"at another commit", env{cluster: testCluster, commit: "decaf", now: at(0)}, aVPC().Ref(), "vpc-1", false},
+		{"for another cluster", env{cluster: "other.example.com", commit: "c0ffee", now: at(0)}, aVPC().Ref(), "vpc-1", false},
 		{"for another resource", first, aDHCPOptions().Ref(), "vpc-1", false},
 		{"with other parameters", first, aVPC().Ref(), "vpc-2", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			one, err1 := first.derive(aVPC().Ref(), "vpc-1")
-			two, err2 := c.tokens.derive(c.ref, c.params)
+			one, err1 := first.deriveToken(aVPC().Ref(), "vpc-1")
+			two, err2 := c.tokens.deriveToken(c.ref, c.params)
 			if err := errors.Join(err1, err2); err != nil {
 				t.Fatal(err)
 			}
@@ -48,8 +48,8 @@ func TestTokenIsEqualOnlyForTheSameRequest(t *testing.T) {
 }
 
 // tokensAtWindowStart returns client tokens whose clock is fixed at the start of a token window.
-func tokensAtWindowStart() clientTokens {
-	return clientTokens{testCluster, "c0ffee", func() time.Time { return time.Time{} }}
+func tokensAtWindowStart() env {
+	return env{cluster: testCluster, commit: "c0ffee", now: func() time.Time { return time.Time{} }}
 }
 
 // fakeIdempotentAPI returns the same resource ID for a repeated token, even if the resource has been deleted.

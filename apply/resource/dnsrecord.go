@@ -27,7 +27,6 @@ func (e env) dnsRecords() kindHandler {
 			{
 				fields: []string{anyField},
 				update: d.upsert,
-				when:   onChange,
 			},
 		},
 		remove: d.remove,

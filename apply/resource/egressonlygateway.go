@@ -43,7 +43,7 @@ func (g egressOnlyGateways) create(ctx context.Context, t task[topology.EgressOn
 		}
 		return aws.ToString(out.EgressOnlyInternetGateway.EgressOnlyInternetGatewayId), nil
 	}
-	return g.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, g.checkLiveness)
+	return g.createWithToken(ctx, t.want.Ref(), in, send, g.checkLiveness)
 }
 
 // checkLiveness reports whether AWS lists the gateway.

@@ -25,12 +25,11 @@ func (e env) eventRules() kindHandler {
 			{
 				fields: []string{"pattern", "enabled"},
 				update: r.updateRule,
-				when:   onChange,
 			},
 			{
-				fields: []string{"target"},
-				update: r.putTarget,
-				when:   onCreateAndChange,
+				fields:      []string{"target"},
+				update:      r.putTarget,
+				afterCreate: true,
 			},
 		},
 		remove:   r.remove,

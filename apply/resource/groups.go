@@ -49,16 +49,6 @@ func (g Groups) Describe(ctx context.Context, group topology.AutoScalingGroup) (
 	return found[0], nil
 }
 
-// listClusterGroups lists all groups that the cluster owns. It asks AWS, because a group may be newer than the plan.
-func listClusterGroups(ctx context.Context, api *autoscaling.Client, cluster string) ([]asgtypes.AutoScalingGroup, error) {
-	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(api, &autoscaling.DescribeAutoScalingGroupsInput{
-		Filters: []asgtypes.Filter{{Name: aws.String("tag:" + topology.OwnershipTag(cluster)), Values: []string{string(topology.Owned)}}},
-	})
-	return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
-		return p.AutoScalingGroups
-	})
-}
-
 // Suspend suspends scaling processes. It makes no call for an empty list, which would mean all of them.
 func (g Groups) Suspend(ctx context.Context, group string, processes []string) error {
 	if len(processes) == 0 {
@@ -144,7 +134,12 @@ func (g Groups) SetMinSize(ctx context.Context, group topology.AutoScalingGroup,
 // DetachClassic detaches a Classic load balancer from all groups of the cluster. It lists the groups in AWS, because a group may
 // be newer than the plan.
 func (g Groups) DetachClassic(ctx context.Context, name string) error {
-	groups, err := listClusterGroups(ctx, g.api, g.cluster)
+	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(g.api, &autoscaling.DescribeAutoScalingGroupsInput{
+		Filters: []asgtypes.Filter{{Name: aws.String("tag:" + topology.OwnershipTag(g.cluster)), Values: []string{string(topology.Owned)}}},
+	})
+	groups, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
+		return p.AutoScalingGroups
+	})
 	if err != nil {
 		return fmt.Errorf("list the cluster's groups: %w", err)
 	}

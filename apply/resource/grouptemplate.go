@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -93,7 +94,7 @@ func (c *Client) CopyTemplate(ctx context.Context, group topology.AutoScalingGro
 	}
 
 	// No hash covers the files of etcd, so after a crash nothing would show that they are still to be written.
-	unhashed, _ := splitConfigFiles(archived)
+	_, unhashed := lists.Partition(archived, topology.BootFile.IsNodeupConfig)
 	if err := c.BootFiles.writeFiles(ctx, c.IDs(), unhashed); err != nil {
 		return err
 	}

@@ -61,21 +61,12 @@ type fieldUpdater[T topology.Resource] struct {
 	// fields are paths as package diff reports them, without any "[key]" suffix, or [anyField].
 	fields []string
 	update func(context.Context, task[T]) error
-	when   updateTrigger
+	// afterCreate is set for fields that the create call cannot set. The updater then also runs after that call.
+	afterCreate bool
 }
 
 // anyField matches every field except tags.
 const anyField = "*"
-
-// An updateTrigger says when a [fieldUpdater] runs.
-type updateTrigger int
-
-const (
-	// onChange is for fields that the create call sets.
-	onChange updateTrigger = iota
-	// onCreateAndChange is for fields that the create call cannot set, so that the updater also runs after it.
-	onCreateAndChange
-)
 
 // A task holds the inputs of one create, update or delete.
 type task[T topology.Resource] struct {
@@ -141,7 +132,7 @@ func (h handler[T]) runCreate(ctx context.Context, want topology.Resource, known
 // finishCreate sets the fields that the create call cannot set.
 func (h handler[T]) finishCreate(ctx context.Context, t task[T]) error {
 	for _, updater := range h.updaters {
-		if updater.when != onCreateAndChange {
+		if !updater.afterCreate {
 			continue
 		}
 		if err := updater.update(ctx, t); err != nil {
@@ -270,9 +261,4 @@ func asKind[T topology.Resource](r topology.Resource) (T, error) {
 		return typed, fmt.Errorf("the handler of %T was given %T", typed, r)
 	}
 	return typed, nil
-}
-
-// difference returns the elements of list that are not in exclude.
-func difference[T comparable](list, exclude []T) []T {
-	return slices.DeleteFunc(slices.Clone(list), func(v T) bool { return slices.Contains(exclude, v) })
 }

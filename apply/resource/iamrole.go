@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -28,22 +29,20 @@ func (e env) iamRoles() kindHandler {
 			{
 				fields: []string{"trustPolicy", "provider"},
 				update: r.setTrustPolicy,
-				when:   onChange,
 			},
 			{
 				fields: []string{"permissionsBoundary"},
 				update: r.setBoundary,
-				when:   onChange,
 			},
 			{
-				fields: []string{"inlinePolicies"},
-				update: r.setInlinePolicies,
-				when:   onCreateAndChange,
+				fields:      []string{"inlinePolicies"},
+				update:      r.setInlinePolicies,
+				afterCreate: true,
 			},
 			{
-				fields: []string{"managedPolicies"},
-				update: r.setManagedPolicies,
-				when:   onCreateAndChange,
+				fields:      []string{"managedPolicies"},
+				update:      r.setManagedPolicies,
+				afterCreate: true,
 			},
 		},
 		remove: r.remove,
@@ -144,7 +143,7 @@ func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole
 		}
 	}
 
-	return r.deleteInlinePolicies(ctx, t.id, difference(policyNames(t.have), policyNames(t.want)))
+	return r.deleteInlinePolicies(ctx, t.id, lists.Subtract(policyNames(t.have), policyNames(t.want)))
 }
 
 func policyNames(r topology.IAMRole) []string {
@@ -162,13 +161,13 @@ func (r iamRoles) deleteInlinePolicies(ctx context.Context, role string, names [
 }
 
 func (r iamRoles) setManagedPolicies(ctx context.Context, t task[topology.IAMRole]) error {
-	for _, arn := range difference(t.want.ManagedPolicies, t.have.ManagedPolicies) {
+	for _, arn := range lists.Subtract(t.want.ManagedPolicies, t.have.ManagedPolicies) {
 		if _, err := r.clients.IAM.AttachRolePolicy(ctx, &iam.AttachRolePolicyInput{RoleName: &t.id, PolicyArn: &arn}); err != nil {
 			return fmt.Errorf("attach %s: %w", arn, err)
 		}
 	}
 
-	return r.detachPolicies(ctx, t.id, difference(t.have.ManagedPolicies, t.want.ManagedPolicies))
+	return r.detachPolicies(ctx, t.id, lists.Subtract(t.have.ManagedPolicies, t.want.ManagedPolicies))
 }
 
 func (r iamRoles) detachPolicies(ctx context.Context, role string, policies []string) error {

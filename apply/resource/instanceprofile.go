@@ -27,7 +27,6 @@ func (e env) instanceProfiles() kindHandler {
 			{
 				fields: []string{"role"},
 				update: p.changeRole,
-				when:   onChange,
 			},
 		},
 		remove:   p.remove,

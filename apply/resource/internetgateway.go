@@ -22,9 +22,9 @@ func (e env) internetGateways() kindHandler {
 		updateTags: e.tagEC2,
 		updaters: []fieldUpdater[topology.InternetGateway]{
 			{
-				fields: []string{"vpc"},
-				update: g.attach,
-				when:   onCreateAndChange,
+				fields:      []string{"vpc"},
+				update:      g.attach,
+				afterCreate: true,
 			},
 		},
 		remove:   g.remove,

@@ -27,7 +27,6 @@ func (e env) launchTemplates() kindHandler {
 			{
 				fields: []string{anyField, "tags"},
 				update: l.updateContent,
-				when:   onChange,
 			},
 		},
 		remove: sdkCall(e.clients.EC2.DeleteLaunchTemplate, func(t task[topology.LaunchTemplate], in *ec2.DeleteLaunchTemplateInput) {
@@ -67,7 +66,7 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 		t.ids[latestVersionRef(t.want.Ref())] = formatVersion(out.LaunchTemplate.LatestVersionNumber)
 		return aws.ToString(out.LaunchTemplate.LaunchTemplateId), nil
 	}
-	return l.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, l.checkLiveness)
+	return l.createWithToken(ctx, t.want.Ref(), in, send, l.checkLiveness)
 }
 
 // checkLiveness reports whether AWS lists the template.
@@ -134,7 +133,7 @@ func (l launchTemplates) addVersion(
 	ids topology.Bindings,
 	in *ec2.CreateLaunchTemplateVersionInput,
 ) (string, error) {
-	token, err := l.clientTokens().derive(template, in, "after version", ids[latestVersionRef(template)])
+	token, err := l.deriveToken(template, in, "after version", ids[latestVersionRef(template)])
 	if err != nil {
 		return "", err
 	}

@@ -49,7 +49,6 @@ func groupSubresourceHandler[T topology.Resource](put, remove func(context.Conte
 			{
 				fields: []string{anyField},
 				update: put,
-				when:   onChange,
 			},
 		},
 		remove:   remove,

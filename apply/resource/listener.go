@@ -28,7 +28,6 @@ func (e env) listeners() kindHandler {
 			{
 				fields: []string{anyField},
 				update: l.modify,
-				when:   onChange,
 			},
 		},
 		remove:   sdkCall(l.api.DeleteListener, func(t task[topology.Listener], in *elb.DeleteListenerInput) { in.ListenerArn = &t.id }),

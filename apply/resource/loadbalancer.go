@@ -27,22 +27,19 @@ func (e env) loadBalancers() kindHandler {
 			{
 				fields: []string{"subnets"},
 				update: l.setSubnets,
-				when:   onChange,
 			},
 			{
 				fields: []string{"securityGroups"},
 				update: l.setSecurityGroups,
-				when:   onChange,
 			},
 			{
 				fields: []string{"addressType"},
 				update: l.setAddressType,
-				when:   onChange,
 			},
 			{
-				fields: []string{"crossZone", "accessLog"},
-				update: l.setAttributes,
-				when:   onCreateAndChange,
+				fields:      []string{"crossZone", "accessLog"},
+				update:      l.setAttributes,
+				afterCreate: true,
 			},
 		},
 		remove: sdkCall(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) {

@@ -49,7 +49,7 @@ func (g natGateways) create(ctx context.Context, t task[topology.NATGateway]) (s
 		}
 		return aws.ToString(out.NatGateway.NatGatewayId), nil
 	}
-	return g.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, g.checkLiveness)
+	return g.createWithToken(ctx, t.want.Ref(), in, send, g.checkLiveness)
 }
 
 // remove does not wait for the Elastic IP, which stays in use for about a minute. Releasing the address is retried until then.

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -24,12 +25,10 @@ func (e env) oidcProviders() kindHandler {
 			{
 				fields: []string{"thumbprints"},
 				update: p.setThumbprints,
-				when:   onChange,
 			},
 			{
 				fields: []string{"clientIDs"},
 				update: p.setClientIDs,
-				when:   onChange,
 			},
 		},
 		remove: p.remove,
@@ -87,7 +86,7 @@ func (p oidcProviders) setThumbprints(ctx context.Context, t task[topology.OIDCP
 
 // setClientIDs adds the new audiences before it removes the old ones.
 func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCProvider]) error {
-	for _, id := range difference(t.want.ClientIDs, t.have.ClientIDs) {
+	for _, id := range lists.Subtract(t.want.ClientIDs, t.have.ClientIDs) {
 		_, err := p.clients.IAM.AddClientIDToOpenIDConnectProvider(ctx, &iam.AddClientIDToOpenIDConnectProviderInput{
 			OpenIDConnectProviderArn: &t.id,
 			ClientID:                 &id,
@@ -97,7 +96,7 @@ func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCPro
 		}
 	}
 
-	for _, id := range difference(t.have.ClientIDs, t.want.ClientIDs) {
+	for _, id := range lists.Subtract(t.have.ClientIDs, t.want.ClientIDs) {
 		_, err := p.clients.IAM.RemoveClientIDFromOpenIDConnectProvider(ctx, &iam.RemoveClientIDFromOpenIDConnectProviderInput{
 			OpenIDConnectProviderArn: &t.id,
 			ClientID:                 &id,

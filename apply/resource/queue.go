@@ -28,7 +28,6 @@ func (e env) queues() kindHandler {
 			{
 				fields: []string{"retention", "policy"},
 				update: q.updateAttributes,
-				when:   onChange,
 			},
 		},
 		remove:   q.remove,

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -25,14 +26,14 @@ func (e env) routeTables() kindHandler {
 		// Routes are created before subnets are associated, so that a subnet never uses a table without routes.
 		updaters: []fieldUpdater[topology.RouteTable]{
 			{
-				fields: []string{"routes"},
-				update: r.setRoutes,
-				when:   onCreateAndChange,
+				fields:      []string{"routes"},
+				update:      r.setRoutes,
+				afterCreate: true,
 			},
 			{
-				fields: []string{"subnets"},
-				update: r.associateSubnets,
-				when:   onCreateAndChange,
+				fields:      []string{"subnets"},
+				update:      r.associateSubnets,
+				afterCreate: true,
 			},
 		},
 		remove:   r.remove,
@@ -66,7 +67,7 @@ func (r routeTables) create(ctx context.Context, t task[topology.RouteTable]) (s
 		}
 		return aws.ToString(out.RouteTable.RouteTableId), nil
 	}
-	return r.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, r.checkLiveness)
+	return r.createWithToken(ctx, t.want.Ref(), in, send, r.checkLiveness)
 }
 
 // checkLiveness reports whether AWS lists the route table (resourceLive) or not (resourceNotVisible).
@@ -83,7 +84,7 @@ func (r routeTables) checkLiveness(ctx context.Context, id string) (liveness, er
 
 // setRoutes creates the missing routes. If a route to the same destination exists, it replaces that route's target.
 func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable]) error {
-	for _, route := range difference(t.want.Routes, t.have.Routes) {
+	for _, route := range lists.Subtract(t.want.Routes, t.have.Routes) {
 		in, err := routeInput(t.id, route, aws.ToString(t.idOf(route.Target)))
 		if err != nil {
 			return err
@@ -149,7 +150,7 @@ func replaceRouteInput(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
 
 // associateSubnets associates the desired subnets with the table, including subnets that currently use another table.
 func (r routeTables) associateSubnets(ctx context.Context, t task[topology.RouteTable]) error {
-	for _, subnet := range t.idsOf(difference(t.want.Subnets, t.have.Subnets)) {
+	for _, subnet := range t.idsOf(lists.Subtract(t.want.Subnets, t.have.Subnets)) {
 		_, err := r.clients.EC2.AssociateRouteTable(ctx, &ec2.AssociateRouteTableInput{RouteTableId: &t.id, SubnetId: &subnet})
 		if awscall.IsAlreadyExists(err) {
 			err = r.replaceAssociation(ctx, t.id, subnet)

@@ -18,7 +18,6 @@ func (e env) storeFiles(store *stateStore) kindHandler {
 			{
 				fields: []string{anyField},
 				update: s.write,
-				when:   onChange,
 			},
 		},
 		remove: s.remove,

@@ -13,7 +13,7 @@ import (
 // storeSecrets returns the handler for secrets in the state store. A secret's ID is its path. An existing secret is never
 // overwritten or deleted.
 func (e env) storeSecrets(store *stateStore) kindHandler {
-	s := storeSecrets{store: store, secrets: e.secrets, cluster: e.cluster}
+	s := storeSecrets{env: e, store: store}
 	refuseChange := func(context.Context, task[topology.StoreSecret]) error {
 		return errors.New("a secret of the state store is never changed")
 	}
@@ -24,7 +24,6 @@ func (e env) storeSecrets(store *stateStore) kindHandler {
 			{
 				fields: []string{anyField},
 				update: refuseChange,
-				when:   onChange,
 			},
 		},
 		remove: func(context.Context, task[topology.StoreSecret]) error {
@@ -34,9 +33,8 @@ func (e env) storeSecrets(store *stateStore) kindHandler {
 }
 
 type storeSecrets struct {
-	store   *stateStore
-	secrets *secretGenerator
-	cluster string
+	env
+	store *stateStore
 }
 
 // create writes the secret unless it exists, and then writes its public part (a keyset's certificates, or a secret's digest), if

@@ -31,12 +31,11 @@ func (e env) subnets() kindHandler {
 			{
 				fields: []string{"ipv6CIDR"},
 				update: s.addIPv6,
-				when:   onChange,
 			},
 			{
-				fields: []string{"assignIPv6", "dns64", "hostnameType", "resourceNameA", "resourceNameAAAA"},
-				update: s.setAttributes,
-				when:   onCreateAndChange,
+				fields:      []string{"assignIPv6", "dns64", "hostnameType", "resourceNameA", "resourceNameAAAA"},
+				update:      s.setAttributes,
+				afterCreate: true,
 			},
 		},
 		remove:   sdkCall(e.clients.EC2.DeleteSubnet, func(t task[topology.Subnet], in *ec2.DeleteSubnetInput) { in.SubnetId = &t.id }),

@@ -24,12 +24,11 @@ func (e env) targetGroups() kindHandler {
 			{
 				fields: []string{"healthProtocol", "healthPath", "healthInterval", "healthyThreshold", "unhealthyThreshold"},
 				update: g.setHealthCheck,
-				when:   onChange,
 			},
 			{
-				fields: []string{"deregistrationDelay", "connectionTermination"},
-				update: g.setAttributes,
-				when:   onCreateAndChange,
+				fields:      []string{"deregistrationDelay", "connectionTermination"},
+				update:      g.setAttributes,
+				afterCreate: true,
 			},
 		},
 		remove: sdkCall(e.clients.ELB.DeleteTargetGroup, func(t task[topology.TargetGroup], in *elb.DeleteTargetGroupInput) {
@@ -79,11 +78,13 @@ func (g targetGroups) adopt(ctx context.Context, t task[topology.TargetGroup], c
 func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.TargetGroup]) error {
 	want := t.want
 	in := &elb.ModifyTargetGroupInput{
-		TargetGroupArn:             &t.id,
-		HealthCheckProtocol:        elbtypes.ProtocolEnum(want.HealthProtocol),
-		HealthCheckIntervalSeconds: int32IfChanged(want.HealthInterval, t.have.HealthInterval),
-		HealthyThresholdCount:      aws.Int32(int32(want.HealthyThreshold)),
-		UnhealthyThresholdCount:    aws.Int32(int32(want.UnhealthyThreshold)),
+		TargetGroupArn:          &t.id,
+		HealthCheckProtocol:     elbtypes.ProtocolEnum(want.HealthProtocol),
+		HealthyThresholdCount:   aws.Int32(int32(want.HealthyThreshold)),
+		UnhealthyThresholdCount: aws.Int32(int32(want.UnhealthyThreshold)),
+	}
+	if want.HealthInterval != t.have.HealthInterval {
+		in.HealthCheckIntervalSeconds = aws.Int32(int32(want.HealthInterval))
 	}
 	if want.HealthPath != "" {
 		in.HealthCheckPath = &want.HealthPath
@@ -92,14 +93,6 @@ func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.Target
 
 	_, err := g.clients.ELB.ModifyTargetGroup(ctx, in)
 	return RequeueIfBusy(err, BusyWith("the target group"))
-}
-
-// int32IfChanged returns a pointer to want, or nil if want equals have.
-func int32IfChanged(want, have int) *int32 {
-	if want == have {
-		return nil
-	}
-	return aws.Int32(int32(want))
 }
 
 func (g targetGroups) setAttributes(ctx context.Context, t task[topology.TargetGroup]) error {

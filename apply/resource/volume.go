@@ -29,7 +29,6 @@ func (e env) volumes() kindHandler {
 			{
 				fields: []string{"type", "sizeGiB", "iops", "throughput"},
 				update: v.modifyVolume,
-				when:   onChange,
 			},
 		},
 		// Quorate never calls this for a volume. The error is a safeguard against a bug.
@@ -74,7 +73,7 @@ func (v volumes) create(ctx context.Context, t task[topology.Volume]) (string, e
 		}
 		return aws.ToString(out.VolumeId), nil
 	}
-	return v.clientTokens().createWithToken(ctx, want.Ref(), in, send, v.checkLiveness)
+	return v.createWithToken(ctx, want.Ref(), in, send, v.checkLiveness)
 }
 
 // checkLiveness reports whether a volume is live, dead, or not listed by AWS. It is dead if it has failed, is deleted or being

@@ -120,7 +120,7 @@ func (d volumeDeleter) describeVolumes(ctx context.Context, ids []string) (map[s
 // checkDetached returns a wait error unless the volume has no attachments and is available.
 func checkDetached(v ec2types.Volume) error {
 	if len(v.Attachments) > 0 {
-		return condition.Wait(condition.Of(condition.StillInUse, "user", "instance "+aws.ToString(v.Attachments[0].InstanceId)))
+		return condition.Wait(usedBy("instance " + aws.ToString(v.Attachments[0].InstanceId)))
 	}
 	if v.State != ec2types.VolumeStateAvailable {
 		return condition.Wait(BusyWith("the volume, which is " + string(v.State)))

@@ -29,17 +29,16 @@ func (e env) vpcs() kindHandler {
 			{
 				fields: []string{"amazonIPv6"},
 				update: v.addIPv6,
-				when:   onChange,
 			},
 			{
-				fields: []string{"dnsSupport", "dnsHostnames"},
-				update: v.setDNS,
-				when:   onCreateAndChange,
+				fields:      []string{"dnsSupport", "dnsHostnames"},
+				update:      v.setDNS,
+				afterCreate: true,
 			},
 			{
-				fields: []string{"dhcpOptions"},
-				update: v.setDHCPOptions,
-				when:   onCreateAndChange,
+				fields:      []string{"dhcpOptions"},
+				update:      v.setDHCPOptions,
+				afterCreate: true,
 			},
 		},
 		remove:   sdkCall(v.clients.EC2.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),

@@ -8,7 +8,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -17,8 +16,10 @@ import (
 func (e env) vpcCIDRs() kindHandler {
 	c := vpcCIDRs{e}
 	return newKindHandler(handler[topology.VPCCIDR]{
-		create:   c.create,
-		remove:   c.remove,
+		create: c.create,
+		remove: sdkCall(e.clients.EC2.DisassociateVpcCidrBlock, func(t task[topology.VPCCIDR], in *ec2.DisassociateVpcCidrBlockInput) {
+			in.AssociationId = &t.id
+		}),
 		notReady: vpcNotPropagated,
 		inUse:    usedBy("a subnet"),
 	})
@@ -85,12 +86,4 @@ func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology
 		}
 	}
 	return none, nil
-}
-
-func (c vpcCIDRs) remove(ctx context.Context, t task[topology.VPCCIDR]) error {
-	_, err := c.clients.EC2.DisassociateVpcCidrBlock(ctx, &ec2.DisassociateVpcCidrBlockInput{AssociationId: &t.id})
-	if awscall.IsNotFound(err) {
-		return nil
-	}
-	return err
 }
