@@ -186,32 +186,6 @@ func (o *discovery) collectMarks() map[topology.Ref]topology.Tags {
 	return marks
 }
 
-func (o *discovery) desiredCapacities() map[topology.Ref]int {
-	desired := map[topology.Ref]int{}
-	for _, group := range o.groups.found {
-		desired[groupRef(group.AutoScalingGroupName)] = int(aws.ToInt32(group.DesiredCapacity))
-	}
-	return desired
-}
-
-func (o *discovery) collectBalancerHealth() map[topology.Ref]bool {
-	uses := map[topology.Ref]bool{}
-	for _, group := range o.groups.found {
-		if strings.Contains(aws.ToString(group.HealthCheckType), "ELB") {
-			uses[groupRef(group.AutoScalingGroupName)] = true
-		}
-	}
-	return uses
-}
-
-func (o *discovery) collectLaunchedVersions() map[topology.Ref]string {
-	versions := map[topology.Ref]string{}
-	for _, group := range o.groups.found {
-		versions[groupRef(group.AutoScalingGroupName)] = o.launchedVersion(group).number
-	}
-	return versions
-}
-
 // markUnpropagated returns a copy of tags with a note appended to each value that is not propagated at launch. All tags must
 // reach the instances, so this makes the plan show a difference.
 func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topology.Tags {
@@ -227,6 +201,5 @@ func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topolo
 
 // splitSubnetIDs parses a group's comma-separated list of subnet IDs.
 func splitSubnetIDs(list string) []string {
-	ids := strings.Split(strings.ReplaceAll(list, " ", ""), ",")
-	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
+	return strings.FieldsFunc(strings.ReplaceAll(list, " ", ""), func(r rune) bool { return r == ',' })
 }

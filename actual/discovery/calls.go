@@ -32,6 +32,12 @@ func fetchExisting[Item, T any](ctx context.Context, items []Item, fetch func(co
 	return found, err
 }
 
+// fetchLists calls fetch for each item concurrently, and joins the lists that it returns.
+func fetchLists[Item, T any](ctx context.Context, items []Item, fetch func(context.Context, Item) ([]T, error)) ([]T, error) {
+	results, err := awsapi.MapConcurrently(ctx, items, fetch)
+	return slices.Concat(results...), err
+}
+
 // fetchByKey calls fetch for each key concurrently, and returns the results by key.
 func fetchByKey[K comparable, T any](ctx context.Context, keys []K, fetch func(context.Context, K) (T, error)) (map[K]T, error) {
 	results, err := awsapi.MapConcurrently(ctx, keys, fetch)

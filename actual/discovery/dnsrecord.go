@@ -71,13 +71,13 @@ func observeDNSRecords(ctx context.Context, o *discovery) error {
 		return nil
 	}
 
-	responses, err := awsapi.MapConcurrently(ctx, o.recordRanges(), o.listRecords)
+	records, err := fetchLists(ctx, o.recordRanges(), o.listRecords)
 	if err != nil {
 		return err
 	}
 
 	names := o.recordNames()
-	for _, record := range slices.Concat(responses...) {
+	for _, record := range records {
 		isAddress := record.Type == dnstypes.RRTypeA || record.Type == dnstypes.RRTypeAaaa
 		if isAddress && slices.Contains(names, recordName(record)) {
 			o.records = append(o.records, record)

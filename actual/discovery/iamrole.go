@@ -164,19 +164,17 @@ func (o *discovery) addRole(found iamtypes.Role) {
 	}
 
 	role := topology.IAMRole{
-		Name:            name,
-		TrustPolicy:     trust,
-		Provider:        provider,
-		InlinePolicies:  o.inlinePolicies(name),
-		ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
-		Tags:            iamTags(found.Tags),
-		Ownership:       topology.Owned,
+		Name:                name,
+		TrustPolicy:         trust,
+		Provider:            provider,
+		InlinePolicies:      o.inlinePolicies(name),
+		ManagedPolicies:     slices.Sorted(slices.Values(o.roles.managed[name])),
+		PermissionsBoundary: aws.ToString(valueOrZero(found.PermissionsBoundary).PermissionsBoundaryArn),
+		Tags:                iamTags(found.Tags),
+		Ownership:           topology.Owned,
 	}
 	if !o.hasOwnershipTags(role.Tags) {
 		role.Ownership = topology.Shared
-	}
-	if found.PermissionsBoundary != nil {
-		role.PermissionsBoundary = aws.ToString(found.PermissionsBoundary.PermissionsBoundaryArn)
 	}
 
 	o.addResource(name, role)

@@ -48,8 +48,8 @@ func observeLaunchTemplates(ctx context.Context, o *discovery) error {
 func (o *discovery) templateImageIDs() []string {
 	ids := map[string]bool{}
 	for _, described := range o.launchTemplates.versions {
-		if described.LaunchTemplateData != nil && described.LaunchTemplateData.ImageId != nil {
-			ids[*described.LaunchTemplateData.ImageId] = true
+		if id := valueOrZero(described.LaunchTemplateData).ImageId; id != nil {
+			ids[*id] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(ids))

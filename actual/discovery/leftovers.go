@@ -147,7 +147,7 @@ func (o *discovery) addLeftoverBalancers() {
 	for _, balancer := range o.loadBalancers.found {
 		tags := o.balancerTags(balancer)
 		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
-		belongsToCluster := tagged || o.hasOwnershipTags(tags) || tags["elbv2.k8s.aws/cluster"] == o.scope.Cluster
+		belongsToCluster := tagged || o.hasOwnershipTags(tags) || tags[tagControllerCluster] == o.scope.Cluster
 		service := cmp.Or(tags[tagService], tags[tagStack], tags[tagIngressStack])
 		if service == "" || !belongsToCluster {
 			continue

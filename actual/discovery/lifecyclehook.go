@@ -17,7 +17,7 @@ import (
 // observeLifecycleHooks reads hooks one group at a time, because AWS has no bulk call. It only reads the groups on which kops
 // creates hooks: all groups if the node termination handler's SQS queue exists, and otherwise those with a warm pool. Hooks are
 // deleted before the queue and the pool, so none are missed.
-func observeLifecycleHooks(ctx context.Context, o *discovery) error {
+func observeLifecycleHooks(ctx context.Context, o *discovery) (err error) {
 	var groups []string
 	for _, group := range o.groups.found {
 		if o.queues.url != "" || hadWarmPool(group) {
@@ -25,13 +25,8 @@ func observeLifecycleHooks(ctx context.Context, o *discovery) error {
 		}
 	}
 
-	responses, err := awsapi.MapConcurrently(ctx, groups, awsapi.IgnoreNotFound(o.listLifecycleHooks))
-	if err != nil {
-		return err
-	}
-
-	o.hooks = slices.Concat(responses...)
-	return nil
+	o.hooks, err = fetchLists(ctx, groups, awsapi.IgnoreNotFound(o.listLifecycleHooks))
+	return err
 }
 
 func (o *discovery) listLifecycleHooks(ctx context.Context, group string) ([]asgtypes.LifecycleHook, error) {

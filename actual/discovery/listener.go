@@ -3,7 +3,6 @@ package discovery
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
@@ -13,14 +12,9 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-func observeListeners(ctx context.Context, o *discovery) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.ownedLoadBalancers(), o.listListeners)
-	if err != nil {
-		return err
-	}
-
-	o.listeners = slices.Concat(responses...)
-	return nil
+func observeListeners(ctx context.Context, o *discovery) (err error) {
+	o.listeners, err = fetchLists(ctx, o.ownedLoadBalancers(), o.listListeners)
+	return err
 }
 
 func (o *discovery) listListeners(ctx context.Context, balancer elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {

@@ -69,14 +69,14 @@ func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 	}
 
 	batches := slices.Collect(slices.Chunk(unread, awsapi.MaxTagARNs))
-	responses, err := awsapi.MapConcurrently(ctx, batches, func(ctx context.Context, arns []string) ([]elbtypes.TagDescription, error) {
+	descriptions, err := fetchLists(ctx, batches, func(ctx context.Context, arns []string) ([]elbtypes.TagDescription, error) {
 		return describeBalancerTags(ctx, o.clients.ELB, arns...)
 	})
 	if err != nil {
 		return err
 	}
 
-	for _, description := range slices.Concat(responses...) {
+	for _, description := range descriptions {
 		arn := aws.ToString(description.ResourceArn)
 		tags := elbTags(description.Tags)
 		o.loadBalancers.tags[arn] = tags
@@ -146,7 +146,7 @@ func (o *discovery) ownedLoadBalancers() []elbtypes.LoadBalancer {
 		return !o.isOwnedBalancer(o.balancerTags(balancer))
 	})
 	slices.SortStableFunc(owned, func(a, b elbtypes.LoadBalancer) int {
-		return cmp.Compare(o.balancerRevision(b), o.balancerRevision(a))
+		return cmp.Compare(revisionOf(o.balancerTags(b)), revisionOf(o.balancerTags(a)))
 	})
 	return owned
 }
@@ -155,10 +155,6 @@ func (o *discovery) ownedLoadBalancers() []elbtypes.LoadBalancer {
 func revisionOf(tags topology.Tags) int64 {
 	revision, _ := strconv.ParseInt(tags[topology.TagRevision], 10, 64)
 	return revision
-}
-
-func (o *discovery) balancerRevision(balancer elbtypes.LoadBalancer) int64 {
-	return revisionOf(o.balancerTags(balancer))
 }
 
 func observeLoadBalancerAttributes(ctx context.Context, o *discovery) (err error) {
@@ -184,7 +180,7 @@ func convertLoadBalancers(o *discovery) {
 		tags := maps.Clone(o.loadBalancers.tags[arn])
 		name := tags[topology.TagName]
 
-		revision := o.balancerRevision(balancer)
+		revision := revisionOf(tags)
 		if latest, ok := newest[name]; ok && revision < latest {
 			replaced := candidate{kind: topology.KindLoadBalancer, id: arn, tags: tags, created: aws.ToTime(balancer.CreatedTime)}
 			o.addLeftover(replaced, fmt.Sprintf("revision %d has replaced it", latest))

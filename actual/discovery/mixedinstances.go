@@ -23,10 +23,8 @@ func convertMixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.Mixed
 		SpotStrategy:    cmp.Or(aws.ToString(distribution.SpotAllocationStrategy), topology.DefaultSpotStrategy),
 		SpotMaxPrice:    aws.ToString(distribution.SpotMaxPrice),
 	}
-	if policy.LaunchTemplate != nil {
-		for _, override := range policy.LaunchTemplate.Overrides {
-			mixed.Overrides = append(mixed.Overrides, convertInstanceOverride(override))
-		}
+	for _, override := range valueOrZero(policy.LaunchTemplate).Overrides {
+		mixed.Overrides = append(mixed.Overrides, convertInstanceOverride(override))
 	}
 
 	mixed.OnDemandStrategy = cmp.Or(aws.ToString(distribution.OnDemandAllocationStrategy), mixed.DefaultOnDemandStrategy())

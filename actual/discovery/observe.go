@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -164,9 +165,9 @@ func (o *discovery) collectFacts() actual.Facts {
 		DefaultRoutes:        o.collectDefaultRoutes(),
 		API:                  o.apiEndpoint(),
 		Marks:                map[topology.Ref]groupstatus.Marks{},
-		Desired:              o.desiredCapacities(),
-		UsesBalancerHealth:   o.collectBalancerHealth(),
-		LaunchedVersions:     o.collectLaunchedVersions(),
+		Desired:              map[topology.Ref]int{},
+		UsesBalancerHealth:   map[topology.Ref]bool{},
+		LaunchedVersions:     map[topology.Ref]string{},
 		ScheduledActions:     o.collectScheduledActions(),
 		Unreadable:           o.unreadableKinds(),
 		FailedCreations:      o.failedCreations,
@@ -176,6 +177,15 @@ func (o *discovery) collectFacts() actual.Facts {
 		TemplateAMIs:         o.templateAMIs(),
 		TemplateVersions:     o.describeTemplateVersions(),
 		InstanceTypes:        o.instanceTypes,
+	}
+
+	for _, group := range o.groups.found {
+		ref := groupRef(group.AutoScalingGroupName)
+		facts.Desired[ref] = int(aws.ToInt32(group.DesiredCapacity))
+		facts.LaunchedVersions[ref] = o.launchedVersion(group).number
+		if strings.Contains(aws.ToString(group.HealthCheckType), "ELB") {
+			facts.UsesBalancerHealth[ref] = true
+		}
 	}
 
 	for name, image := range o.images.allByName() {

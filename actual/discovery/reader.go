@@ -96,14 +96,12 @@ func GroupOf(found asgtypes.AutoScalingGroup) actual.Group {
 	spec := awsapi.LaunchTemplateOf(found)
 	group := actual.Group{
 		UsesLaunchTemplate: spec != nil,
+		Version:            aws.ToString(valueOrZero(spec).Version),
 		Desired:            int(aws.ToInt32(found.DesiredCapacity)),
 		Deleting:           aws.ToString(found.Status) != "",
 		Suspended: slices.ContainsFunc(found.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool {
 			return aws.ToString(p.ProcessName) == "Launch"
 		}),
-	}
-	if spec != nil {
-		group.Version = aws.ToString(spec.Version)
 	}
 
 	marks := topology.Tags{}

@@ -3,7 +3,6 @@ package discovery
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -15,15 +14,10 @@ import (
 
 // observeScalingPolicies reads only the groups with [topology.TagScaling], because AWS needs one call per group and most groups
 // have no policy.
-func observeScalingPolicies(ctx context.Context, o *discovery) error {
+func observeScalingPolicies(ctx context.Context, o *discovery) (err error) {
 	groups := o.groupNamesWithTag(topology.TagScaling)
-	responses, err := awsapi.MapConcurrently(ctx, groups, awsapi.IgnoreNotFound(o.listScalingPolicies))
-	if err != nil {
-		return err
-	}
-
-	o.scalingPolicies = slices.Concat(responses...)
-	return nil
+	o.scalingPolicies, err = fetchLists(ctx, groups, awsapi.IgnoreNotFound(o.listScalingPolicies))
+	return err
 }
 
 func (o *discovery) listScalingPolicies(ctx context.Context, group string) ([]asgtypes.ScalingPolicy, error) {

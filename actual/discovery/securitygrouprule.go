@@ -53,15 +53,13 @@ func convertSecurityGroupRules(o *discovery) {
 			Group:      group,
 			Direction:  topology.Ingress,
 			Protocol:   protocolName(aws.ToString(found.IpProtocol)),
+			Peer:       o.refByID(valueOrZero(found.ReferencedGroupInfo).GroupId),
 			PrefixList: aws.ToString(found.PrefixListId),
 			ForService: serviceRule.MatchString(aws.ToString(found.Description)),
 			Tags:       ec2Tags(found.Tags),
 		}
 		if aws.ToBool(found.IsEgress) {
 			rule.Direction = topology.Egress
-		}
-		if found.ReferencedGroupInfo != nil {
-			rule.Peer = o.refByID(found.ReferencedGroupInfo.GroupId)
 		}
 		rule.CIDR = o.parseCIDR(id, firstNonEmpty(found.CidrIpv4, found.CidrIpv6))
 		rule.FromPort, rule.ToPort = portRange(rule.Protocol, found)

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -70,14 +69,14 @@ func (s *storeObserver) readStore(ctx context.Context, base string) error {
 func (s *storeObserver) listObjects(ctx context.Context) error {
 	type keyRange struct{ prefix, after string }
 	ranges := []keyRange{{prefix: kopsstore.AddonsFolder}, {after: kopsstore.AfterBackups}}
-	lists, err := awsapi.MapConcurrently(ctx, ranges, func(ctx context.Context, keys keyRange) ([]kopsstore.Object, error) {
+	objects, err := fetchLists(ctx, ranges, func(ctx context.Context, keys keyRange) ([]kopsstore.Object, error) {
 		return s.clusterStore.Objects(ctx, keys.prefix, keys.after)
 	})
 	if err != nil {
 		return err
 	}
 
-	for _, object := range slices.Concat(lists...) {
+	for _, object := range objects {
 		s.found[object.Key] = object
 	}
 	return nil

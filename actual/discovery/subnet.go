@@ -71,7 +71,7 @@ var inactiveCIDRStates = []ec2types.SubnetCidrBlockStateCode{
 // literal too.
 func (o *discovery) ipv6CIDR(name string, subnet ec2types.Subnet) string {
 	for _, association := range subnet.Ipv6CidrBlockAssociationSet {
-		if association.Ipv6CidrBlockState != nil && slices.Contains(inactiveCIDRStates, association.Ipv6CidrBlockState.State) {
+		if slices.Contains(inactiveCIDRStates, valueOrZero(association.Ipv6CidrBlockState).State) {
 			continue
 		}
 

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -210,10 +211,6 @@ func (o *discovery) collectServiceTargetGroups() (arns []string) {
 const tagControllerCluster = "elbv2.k8s.aws/cluster"
 
 func isOfOtherCluster(tags topology.Tags, cluster string) bool {
-	for _, key := range []string{topology.TagCluster, tagControllerCluster} {
-		if tags[key] != "" {
-			return tags[key] != cluster
-		}
-	}
-	return false
+	owner := cmp.Or(tags[topology.TagCluster], tags[tagControllerCluster])
+	return owner != "" && owner != cluster
 }

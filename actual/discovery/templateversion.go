@@ -29,13 +29,13 @@ type templateVersion struct {
 
 // observeTemplateVersions reads the latest version of each template, and the versions that groups and instances use.
 func observeTemplateVersions(ctx context.Context, o *discovery) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.launchTemplates.found, o.readVersions)
+	versions, err := fetchLists(ctx, o.launchTemplates.found, o.readVersions)
 	if err != nil {
 		return err
 	}
 
 	o.launchTemplates.versions = map[templateVersion]ec2types.LaunchTemplateVersion{}
-	for _, found := range slices.Concat(responses...) {
+	for _, found := range versions {
 		version := templateVersion{template: aws.ToString(found.LaunchTemplateId), number: formatVersion(found.VersionNumber)}
 		o.launchTemplates.versions[version] = found
 	}
