@@ -62,7 +62,7 @@ func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition
 func bootFilesChange(want, have topology.AutoScalingGroup) []FieldChange {
 	changes := bootChanges(want, have)
 	reason := CheckVersionSkew(want.KubernetesVersion, have.KubernetesVersion)
-	if reason.IsSet() && len(changes) > 0 && ServesAPI(want) {
+	if reason.IsSet() && len(changes) > 0 && want.Role.ServesAPI() {
 		changes[0].Refuse(reason)
 	}
 	return changes
@@ -114,11 +114,6 @@ func CheckVersionSkew(want, have string) condition.Condition {
 		return condition.Of(condition.KubernetesSkips, "from", have, "to", want, "count", to-from, "next", from+1)
 	}
 	return condition.Condition{}
-}
-
-// ServesAPI reports whether the instances of a group run API servers.
-func ServesAPI(g topology.AutoScalingGroup) bool {
-	return g.Role == topology.ControlPlane || g.Role == topology.APIServer
 }
 
 // ShortensLifetime reports whether the change gives a group a maxInstanceLifetime, or a shorter one.

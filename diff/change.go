@@ -104,9 +104,7 @@ func (c Change) ChangesTemplateVersion() bool {
 }
 
 // Has reports whether the change includes the field with this path.
-func (c Change) Has(path string) bool {
-	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
-}
+func (c Change) Has(path string) bool { return c.Field(path) != nil }
 
 // HasPrefix reports whether the change includes a field whose path starts with prefix.
 func (c Change) HasPrefix(prefix string) bool {
@@ -190,12 +188,9 @@ func (f FieldChange) isTag() bool { return strings.HasPrefix(f.Path, "tags[") }
 
 // intValues returns both values as numbers. ok is false unless both are integers.
 func (f FieldChange) intValues() (want, have int, ok bool) {
-	want, err := strconv.Atoi(f.Want)
-	if err != nil {
-		return 0, 0, false
-	}
-	have, err = strconv.Atoi(f.Have)
-	if err != nil {
+	want, wantErr := strconv.Atoi(f.Want)
+	have, haveErr := strconv.Atoi(f.Have)
+	if wantErr != nil || haveErr != nil {
 		return 0, 0, false
 	}
 	return want, have, true

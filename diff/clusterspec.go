@@ -190,7 +190,7 @@ func (p Policy) guardEncryptionKeys(c *Change) {
 		return
 	}
 	want, have := c.listEncryptionKeys()
-	if containsKeys(want, have) {
+	if lost := lists.Subtract(have, want); len(lost) == 0 {
 		return
 	}
 
@@ -215,11 +215,7 @@ func (p Policy) confirmKeyLoss() (Effect, condition.Condition) {
 // AddsEncryptionKey reports whether the API servers of an existing cluster get an encryption key, which a revert would take away.
 func (c Change) AddsEncryptionKey() bool {
 	want, have := c.listEncryptionKeys()
-	return c.Have != nil && !containsKeys(have, want)
-}
-
-func containsKeys(keys, needed []string) bool {
-	return lists.Every(needed, func(key string) bool { return slices.Contains(keys, key) })
+	return c.Have != nil && len(lists.Subtract(want, have)) > 0
 }
 
 // listEncryptionKeys returns the keys after and before a change to the completed cluster spec, and none for any other change.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -124,8 +125,7 @@ func KeepParts(want, have topology.Resource, parts []string) topology.Resource {
 
 // copyTag returns a copy of to in which key has the same value as in from, or is absent if from lacks it.
 func copyTag(to, from topology.Tags, key string) topology.Tags {
-	tags := topology.Tags{}
-	maps.Copy(tags, to)
+	tags := topology.Tags{}.With(to)
 	delete(tags, key)
 	if value, found := from[key]; found {
 		tags[key] = value
@@ -136,7 +136,7 @@ func copyTag(to, from topology.Tags, key string) topology.Tags {
 // LimitedTo is like [Change.WithOnlyParts], but the desired state of the result also keeps the actual values of all other fields.
 // [TemplatePart] is the exception.
 func (c Change) LimitedTo(parts []string) Change {
-	others := slices.DeleteFunc(DifferingParts(c.Want, c.Have), func(part string) bool { return slices.Contains(parts, part) })
+	others := lists.Subtract(DifferingParts(c.Want, c.Have), parts)
 
 	limited := c.WithOnlyParts(parts)
 	limited.Want = KeepParts(c.Want, c.Have, others)

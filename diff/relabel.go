@@ -36,9 +36,7 @@ func (c KeyChange) IsEmpty() bool { return len(c.Set) == 0 && len(c.Remove) == 0
 
 // Apply returns a copy of values with the change made.
 func (c KeyChange) Apply(values map[string]string) map[string]string {
-	changed := map[string]string{}
-	maps.Copy(changed, values)
-	maps.Copy(changed, c.Set)
+	changed := topology.Tags(values).With(c.Set)
 	maps.DeleteFunc(changed, func(key, _ string) bool { return slices.Contains(c.Remove, key) })
 	return changed
 }

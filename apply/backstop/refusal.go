@@ -16,7 +16,7 @@ const (
 // A Refusal records that AWS has refused a call for a node that was out of service.
 //
 // Auto Scaling has no dry run, so only another drain can show whether the cause is gone. Without a delay, a role that may not terminate
-// instances would drain a node, return it, and drain it again at once, until someone mends the policy.
+// instances would drain a node, return it, and drain it again at once, until an operator repairs the policy.
 type Refusal struct {
 	Reason condition.Condition `json:"reason"`
 	// Manifests is the digest of the manifests at the time. A commit is tried at once, because it may be a revert.

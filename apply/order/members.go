@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -70,12 +71,8 @@ func isSuccessor(group topology.Ref, changes []diff.Change) bool {
 // splitBySuccessor separates the attached resources that depend on one of the successors, the new groups that take over etcd
 // members, from all others.
 func splitBySuccessor(attached, successors []diff.Change) (others, onSuccessors []diff.Change) {
-	for _, change := range attached {
-		if slices.ContainsFunc(successors, func(group diff.Change) bool { return dependsOn(change.Want, group.Ref) }) {
-			onSuccessors = append(onSuccessors, change)
-		} else {
-			others = append(others, change)
-		}
-	}
+	onSuccessors, others = lists.Partition(attached, func(change diff.Change) bool {
+		return slices.ContainsFunc(successors, func(group diff.Change) bool { return dependsOn(change.Want, group.Ref) })
+	})
 	return others, onSuccessors
 }

@@ -24,7 +24,9 @@ func checkImages(_ context.Context, _ awsapi.Clients, in Input, findings *Findin
 		}
 		if change.touches("image") || change.touches("instanceType") {
 			changed[change.Ref] = true
-			checkImageExists(in, change.want, findings)
+			if _, exists := in.Have.Facts.Architectures[change.want.Image]; !exists {
+				findings.addProblem(change.want.Ref(), condition.Of(condition.ImageMissing, "image", change.want.Image, "region", in.Region))
+			}
 		}
 	}
 
@@ -40,13 +42,6 @@ func checkImages(_ context.Context, _ awsapi.Clients, in Input, findings *Findin
 		}
 	}
 	return nil
-}
-
-// checkImageExists reports a problem if the observation has not found the template's image.
-func checkImageExists(in Input, template topology.LaunchTemplate, findings *Findings) {
-	if _, exists := in.Have.Facts.Architectures[template.Image]; !exists {
-		findings.addProblem(template.Ref(), condition.Of(condition.ImageMissing, "image", template.Image, "region", in.Region))
-	}
 }
 
 // checkRootVolumeSize reports a problem if the template's root volume is smaller than its image requires.

@@ -62,12 +62,12 @@ func selectLaunches(in Input) []launch {
 
 // findGroupUsing returns the first desired group that uses the launch template, or the zero group.
 func findGroupUsing(in Input, template topology.Ref) topology.AutoScalingGroup {
-	groups := topology.Of[topology.AutoScalingGroup](in.Want)
-	i := slices.IndexFunc(groups, func(g topology.AutoScalingGroup) bool { return g.LaunchTemplate == template })
-	if i < 0 {
-		return topology.AutoScalingGroup{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if group.LaunchTemplate == template {
+			return group
+		}
 	}
-	return groups[i]
+	return topology.AutoScalingGroup{}
 }
 
 // dryRun calls RunInstances for one instance in a dry run, and records a problem or warning if EC2 refuses. It returns an error

@@ -200,7 +200,8 @@ func checkOfferings(
 		}
 
 		for _, zone := range group.Zones {
-			if isKnownToBeMissing(zone, zones) {
+			// zones is nil if they could not be listed.
+			if _, exists := zones[zone]; !exists && zones != nil {
 				continue // checkZones reports that
 			}
 
@@ -221,12 +222,6 @@ func checkOfferings(
 			}
 		}
 	}
-}
-
-// isKnownToBeMissing reports whether the region has no such zone. zones is nil if they could not be listed.
-func isKnownToBeMissing(zone string, zones map[string]ec2types.AvailabilityZone) bool {
-	_, exists := zones[zone]
-	return zones != nil && !exists
 }
 
 // formatOtherZones returns ", only in ZONES" with the group's zones that offer its only instance type. It returns "" if none does,

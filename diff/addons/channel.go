@@ -115,7 +115,7 @@ func Revisions(cluster topology.Topology) map[string]string {
 	for _, addon := range ParseChannel(channel) {
 		revisions[addon.Name] = addon.ManifestHash
 
-		file, _ := topology.Find[topology.StoreFile](cluster, topology.StoreFile{Path: "addons/" + addon.Manifest}.Ref())
+		file, _ := topology.Find[topology.StoreFile](cluster, topology.StoreFile{Path: addon.Path()}.Ref())
 		if hasCloudLabels(file.Content) {
 			revisions[addon.Name] = Hash(withoutCloudLabels(file.Content))
 		}

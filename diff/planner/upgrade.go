@@ -90,7 +90,7 @@ func refuseVersionSkips(c *diff.Change, instances []topology.Instance) {
 	if !ok || field == nil {
 		return
 	}
-	if !diff.ServesAPI(group) || c.Effect == diff.Forbid {
+	if !group.Role.ServesAPI() || c.Effect == diff.Forbid {
 		return
 	}
 

@@ -239,10 +239,7 @@ var kindNames = map[topology.Kind]string{
 }
 
 func kindName(kind topology.Kind) string {
-	if name, found := kindNames[kind]; found {
-		return name
-	}
-	return strings.ReplaceAll(string(kind), "-", " ")
+	return cmp.Or(kindNames[kind], strings.ReplaceAll(string(kind), "-", " "))
 }
 
 // CountResources returns a text such as "1 VPC" or "6 security group rules".

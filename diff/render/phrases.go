@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -27,14 +28,7 @@ var addonsFile = topology.StoreFile{Path: "clusteraddons/default"}.Ref()
 // manifestPhrases returns one phrase for each edit of the manifests. The most disruptive comes first, because a headline names
 // only that one.
 func (p Plan) manifestPhrases() []string {
-	var disruptive, others []diff.Setting
-	for _, setting := range p.listEditedSettings() {
-		if p.replacesNodesFor(setting) {
-			disruptive = append(disruptive, setting)
-		} else {
-			others = append(others, setting)
-		}
-	}
+	disruptive, others := lists.Partition(p.listEditedSettings(), p.replacesNodesFor)
 
 	phrases := slices.Concat(
 		p.memberPhrases(),

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsfields"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -21,11 +22,7 @@ import (
 type RefusalError struct{ Problems []desired.Problem }
 
 func (r RefusalError) Error() string {
-	var all []string
-	for _, p := range r.Problems {
-		all = append(all, p.String())
-	}
-	return strings.Join(all, "; ")
+	return printable.JoinFirst(r.Problems, len(r.Problems), "; ")
 }
 
 var unknownType = regexp.MustCompile(`instance type "[^"]*" is not known$`)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -78,8 +79,7 @@ func (c *classifier) requestCommitChanges() {
 			drifted = slices.DeleteFunc(drifted, func(part string) bool { return !slices.Contains(sinceCommand, part) })
 		}
 
-		intact := slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })
-		c.requested.add(ref, intact...)
+		c.requested.add(ref, lists.Subtract(parts, drifted)...)
 	}
 
 	// A commit can also ask for changes that are no difference between the two topologies.

@@ -163,7 +163,7 @@ func (l *Lease) acquire(ctx context.Context) error {
 			}
 			// Another process was faster. Keep polling.
 		case renewed:
-			return newHeldError(current)
+			return &HeldError{Record: current}
 		default:
 			if l.claim.OnWait != nil {
 				l.claim.OnWait(current, unchangedSince.Add(current.duration()))
@@ -297,7 +297,7 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 			case readErr != nil:
 				return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, readErr)
 			case current.ID != next.ID:
-				return newHeldError(current)
+				return &HeldError{Record: current}
 			case current.Count != next.Count: // an earlier write of ours arrived; retry with its tag
 				l.mu.Lock()
 				l.tag = currentTag

@@ -76,8 +76,6 @@ func (e *HeldError) Error() string { return ErrHeld.Error() + ": " + e.Record.St
 // Is makes [errors.Is] match [ErrHeld].
 func (e *HeldError) Is(target error) bool { return target == ErrHeld }
 
-func newHeldError(r Record) error { return &HeldError{Record: r} }
-
 // Observe reads a lease without changing it. A lease that was never taken is reported as free.
 func Observe(ctx context.Context, object Object) (Record, error) {
 	record, _, err := readRecord(ctx, object)

@@ -109,14 +109,13 @@ func findCause(plan diff.Plan, change diff.Change, edited map[string]bool, terra
 
 	isStoreFile := change.Ref.Kind == topology.KindStoreFile
 	isManifestEdit := edited[change.Ref.Name] || change.Effect == diff.Delete || changesOnlyAnnotations(change)
-	changesTemplate := change.Has("template") || change.Has("launchTemplate")
 	changesKops := plan.Change(kopsVersionRef).Have != nil
 	isGenerated := isStoreFile || changesBootFiles(plan, change)
 
 	switch {
 	case isStoreFile && isManifestEdit:
 		return "an edit in Git: the manifests there differ from those in the state store"
-	case (change.Effect == diff.Roll || change.Relabels()) && !changesTemplate:
+	case (change.Effect == diff.Roll || change.Relabels()) && !change.ChangesTemplateVersion():
 		return "a pending kops rolling-update cluster: the group's launch template is right, and its instances have not been replaced yet"
 	case changesKops && isGenerated:
 		return "quorate.dev/kops-version: it names another kops than the one that wrote the state store"

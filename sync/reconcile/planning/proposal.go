@@ -63,7 +63,7 @@ func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error
 		return proposal, nil // it cannot be merged, whoever approves it
 	}
 
-	// No commit describes a cluster that is adopted, or whose manifests are mended. What runs takes the place of the base.
+	// No commit describes a cluster that is adopted, or whose manifests are repaired. What runs takes the place of the base.
 	proposal.Difference, err = p.compareCommits(ctx, merge, live.State.HasControlPlane())
 	if errors.Is(err, errNoBase) {
 		proposal.Release = "adds or mends the manifests of a cluster that exists"
@@ -132,7 +132,7 @@ func (p Planner) findRelease(ctx context.Context, proposal *Proposal, live *draf
 		proposal.HasPending = !base.Plan.Empty()
 		proposal.Release = describeRelease(proposal.Difference, live, base)
 	} else {
-		// The pull request may be what mends the base branch, so its plan must not fail.
+		// The pull request may be what repairs the base branch, so its plan must not fail.
 		proposal.HasPending = !live.Plan.IsTeardown()
 		proposal.Release = fmt.Sprintf("may release what is pending (%v)", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 )
@@ -95,13 +96,10 @@ func correctsOnlyDrift(planned Planned) bool {
 		return false
 	}
 
-	for _, change := range planned.Plan.Changes {
+	return lists.Every(planned.Plan.Changes, func(change diff.Change) bool {
 		isCorrected := func(finding drift.Finding) bool { return finding.Ref == change.Ref && !finding.Blocked() }
-		if !slices.ContainsFunc(planned.Drift.Findings, isCorrected) {
-			return false
-		}
-	}
-	return true
+		return slices.ContainsFunc(planned.Drift.Findings, isCorrected)
+	})
 }
 
 // listReportedDrift returns the drift corrections that were left out of the plan.

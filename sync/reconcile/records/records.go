@@ -5,6 +5,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -83,10 +84,8 @@ func (open Store) Load(ctx context.Context, cluster desired.Cluster, checker *id
 	panicErr := awsapi.RunConcurrently(readSettings, readRestores, readPause)
 
 	// Only the first error is returned, because they usually share a cause.
-	for _, err := range []error{settingsErr, restoresErr, pauseErr} {
-		if err != nil {
-			return Stored{Accepted: stored.Accepted}, err
-		}
+	if err := cmp.Or(settingsErr, restoresErr, pauseErr); err != nil {
+		return Stored{Accepted: stored.Accepted}, err
 	}
 	return stored, panicErr
 }

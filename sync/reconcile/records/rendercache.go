@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/state"
 )
 
 // A RenderCache is the local cache of kops's output. The active replica of the service copies a cluster's part of it to the state
@@ -30,11 +29,7 @@ func (open Store) ImportRendering(ctx context.Context, cluster desired.Cluster, 
 		return
 	}
 
-	store, err := open(ctx, cluster)
-	if err != nil {
-		return
-	}
-	if stored, found, _ := state.Get[storedRendering](ctx, store, renderingDocument); found {
+	if stored, _ := load[storedRendering](ctx, open, cluster, renderingDocument); stored.Revision != "" {
 		_ = cache.Import(cluster.ConfigBase, stored.Archive)
 	}
 }

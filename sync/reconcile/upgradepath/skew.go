@@ -14,6 +14,12 @@ import (
 // Skew Policy" in the Kubernetes documentation; the limit was two before 1.28.
 const maxKubeletSkew = 3
 
+// isTooOld reports whether a kubelet's version is known to be too old for API servers of the given minor version.
+func isTooOld(version string, minor int) bool {
+	kubeletMinor, known := topology.MinorVersion(version)
+	return known && minor-kubeletMinor > maxKubeletSkew
+}
+
 // anyKubeletLags reports whether any kubelet would be too old for API servers of the given minor version.
 func (path upgradePath) anyKubeletLags(minor int) bool {
 	if path.karpenterLags(minor) {
@@ -27,18 +33,13 @@ func (path upgradePath) anyKubeletLags(minor int) bool {
 // karpenterLags reports whether Karpenter's nodes, or those that it would launch now, would be too old for API servers of the
 // given minor version. Without access to Kubernetes, the nodes are assumed to run the version in the state store.
 func (path upgradePath) karpenterLags(minor int) bool {
-	isTooOld := func(version string) bool {
-		kubeletMinor, known := topology.MinorVersion(version)
-		return known && minor-kubeletMinor > maxKubeletSkew
-	}
-
 	for _, file := range topology.Of[topology.StoreFile](path.have) {
-		if isTooOld(topology.BootVersion(file.Files())) {
+		if isTooOld(topology.BootVersion(file.Files()), minor) {
 			return true
 		}
 	}
 	return slices.ContainsFunc(path.instances, func(instance topology.Instance) bool {
-		return instance.NodePool != "" && !instance.IsGone() && isTooOld(instance.KubernetesVersion)
+		return instance.NodePool != "" && !instance.IsGone() && isTooOld(instance.KubernetesVersion, minor)
 	})
 }
 
@@ -70,7 +71,7 @@ func (path upgradePath) findHeldAPIServers() (blockers []condition.Condition) {
 
 	for _, group := range path.heldGroups() {
 		if group.Role.ServesAPI() && slices.ContainsFunc(path.activeInstances(group.Ref()), isOlder) {
-			blockers = append(blockers, path.describeHold(group))
+			blockers = append(blockers, path.describeHold(condition.HeldNodesTooOld, group))
 		}
 	}
 	return blockers
@@ -78,10 +79,7 @@ func (path upgradePath) findHeldAPIServers() (blockers []condition.Condition) {
 
 // findHeldKubelets returns a condition for each held group with a worker that may be too old for API servers of a minor version.
 func (path upgradePath) findHeldKubelets(minor int) (blockers []condition.Condition) {
-	isKnownToLag := func(instance topology.Instance) bool {
-		kubeletMinor, known := topology.MinorVersion(instance.KubernetesVersion)
-		return known && minor-kubeletMinor > maxKubeletSkew
-	}
+	isKnownToLag := func(instance topology.Instance) bool { return isTooOld(instance.KubernetesVersion, minor) }
 
 	for _, group := range path.heldGroups() {
 		if group.Role != topology.Worker || !path.groupLags(group.Ref(), minor) {
@@ -89,9 +87,9 @@ func (path upgradePath) findHeldKubelets(minor int) (blockers []condition.Condit
 		}
 
 		if slices.ContainsFunc(path.activeInstances(group.Ref()), isKnownToLag) {
-			blockers = append(blockers, path.describeHold(group))
+			blockers = append(blockers, path.describeHold(condition.HeldNodesTooOld, group))
 		} else {
-			blockers = append(blockers, path.describeUnknownHold(group))
+			blockers = append(blockers, path.describeHold(condition.HeldNodesUnknown, group))
 		}
 	}
 	return blockers
@@ -102,12 +100,7 @@ func (path upgradePath) heldGroups() []topology.AutoScalingGroup {
 	return slices.DeleteFunc(groups, func(g topology.AutoScalingGroup) bool { return !path.want.Rolling[g.Ref()].Held })
 }
 
-func (path upgradePath) describeHold(group topology.AutoScalingGroup) condition.Condition {
+func (path upgradePath) describeHold(message condition.MessageID, group topology.AutoScalingGroup) condition.Condition {
 	name := cmp.Or(group.Tags[topology.TagGroup], group.Name)
-	return condition.Of(condition.HeldNodesTooOld, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
-}
-
-func (path upgradePath) describeUnknownHold(group topology.AutoScalingGroup) condition.Condition {
-	name := cmp.Or(group.Tags[topology.TagGroup], group.Name)
-	return condition.Of(condition.HeldNodesUnknown, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
+	return condition.Of(message, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
 }
