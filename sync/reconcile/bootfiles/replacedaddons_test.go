@@ -26,3 +26,29 @@ func TestOnlyInstalledAddonsThatChangeAreReplaced(t *testing.T) {
 		t.Errorf("replaced addons (-want +got):\n%s", d)
 	}
 }
+
+func TestAddonIsInstalledOnlyIfTheChannelHasItsWholePath(t *testing.T) {
+	for _, c := range []struct {
+		name, listed string
+		want         bool
+	}{
+		{name: "the same path", listed: "dns/a.yaml", want: true},
+		{name: "in quotes", listed: `"dns/a.yaml"`, want: true},
+		{name: "a longer folder name", listed: "coredns/a.yaml"},
+		{name: "a parent folder", listed: "core/dns/a.yaml"},
+		{name: "a longer file name", listed: "dns/a.yaml.old"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			stored := []topology.BootFile{
+				{Path: "addons/dns/a.yaml", Content: "old"},
+				{Path: topology.BootstrapChannel, Content: "spec:\n  addons:\n  - manifest: " + c.listed + "\n"},
+			}
+
+			_, got := findReplacedAddons(stored, nil)["addons/dns/a.yaml"]
+
+			if got != c.want {
+				t.Errorf("dns/a.yaml is replaced: %v, want %v", got, c.want)
+			}
+		})
+	}
+}

@@ -66,11 +66,14 @@ func findReplacedAddons(stored []topology.BootFile, rendered map[string]string) 
 		return nil
 	}
 
+	// Only whole words count: dns/a.yaml is not in coredns/a.yaml.
+	listed := strings.FieldsFunc(stored[channel].Content, separatesWords)
+
 	replaced := map[string]string{}
 	for i, file := range stored {
 		// The store also has the manifests of addons that were removed long ago.
 		manifest, isAddon := strings.CutPrefix(file.Path, kopsstore.AddonsFolder)
-		isInstalled := isAddon && strings.Contains(stored[channel].Content, manifest)
+		isInstalled := isAddon && slices.Contains(listed, manifest)
 		if !isInstalled && i != channel {
 			continue
 		}
