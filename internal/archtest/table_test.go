@@ -137,7 +137,7 @@ var importRules = map[string]importRule{
 	},
 	"diff/render": {
 		[]string{
-			"diff", "diff/security", "internal/condition", "internal/confirm", "internal/prices", "internal/printable",
+			"diff", "diff/security", "internal/condition", "internal/confirm", "internal/lists", "internal/prices", "internal/printable",
 			"internal/topology",
 		},
 		"it formats a plan, and must not be able to change or apply one",
@@ -203,7 +203,7 @@ var importRules = map[string]importRule{
 		"it removes nodes for all operations, and does not decide which ones go",
 	},
 	"apply/order": {
-		[]string{"actual/health", "apply/disruption", "diff", "internal/printable", "internal/topology"},
+		[]string{"actual/health", "apply/disruption", "diff", "internal/lists", "internal/printable", "internal/topology"},
 		pureStageReason,
 	},
 	"apply/pace": {[]string{"internal/condition", "internal/printable", "internal/topology"}, pureStageReason},
@@ -229,7 +229,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/discovery", "apply/creation", "apply/order", "diff", "internal/awsapi", "internal/awscall",
 			"internal/condition", "internal/format", "internal/kopskeys", "internal/kopsstore", "internal/launchtemplate",
-			"internal/printable", "internal/topology",
+			"internal/lists", "internal/printable", "internal/topology",
 		},
 		"it makes AWS calls, and no decisions; it needs internal/kopskeys to publish the public part of keysets",
 	},
@@ -332,14 +332,15 @@ var importRules = map[string]importRule{
 	"sync/reconcile/bootfiles": {
 		[]string{
 			"actual", "actual/discovery", "desired", "desired/kopsfields", "desired/rendering", "diff/revision", "internal/awsapi",
-			"internal/karpenter", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/topology",
+			"internal/karpenter", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/printable",
+			"internal/topology",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
 	},
 	"sync/reconcile/drift": {
 		[]string{
 			"apply/backstop", "desired", "diff", "internal/condition", "internal/confirm", "internal/durable", "internal/groupstatus",
-			"internal/printable", "internal/redact", "internal/topology", "sync/hosts/commitstatus", "sync/state",
+			"internal/lists", "internal/printable", "internal/redact", "internal/topology", "sync/hosts/commitstatus", "sync/state",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",
 	},
@@ -364,10 +365,10 @@ var importRules = map[string]importRule{
 			"apply/quorum", "apply/restore", "apply/rollout", "desired", "desired/channel", "desired/rendering", "diff", "diff/addons",
 			"diff/manifest", "diff/planner", "diff/prune", "diff/render", "diff/security", "internal/awsapi", "internal/awscall",
 			"internal/condition", "internal/confirm", "internal/durable", "internal/etcdbackup", "internal/groupstatus",
-			"internal/kopsbin", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/prices", "internal/printable",
-			"internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift",
-			"sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records", "sync/reconcile/restoring",
-			"sync/reconcile/upgradepath",
+			"internal/kopsbin", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/lists", "internal/prices",
+			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
+			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
+			"sync/reconcile/restoring", "sync/reconcile/upgradepath",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
