@@ -32,6 +32,8 @@ type checkout struct {
 
 // verifyCommit returns the fingerprint of the trusted key that signed a commit, or "" if signatures are not required. An error
 // is a [condition.FailureError], and means that nothing in the commit may be used.
+//
+//nolint:unparam // the controller uses the fingerprint, through its interface
 func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 	if c.TrustedKeysFile == "" {
 		return "", nil

@@ -44,13 +44,8 @@ func (r Record) isOnlyBooting(in input.Cluster, plan planSummary) bool {
 		}
 	}
 
-	// These can be drained even if their groups can spare no node.
-	for _, instance := range in.Instances {
-		isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
-		hasNeverWorked := in.Dispositions[instance.ID].IsOld() && !r.IsValidated(instance.ID)
-		if isDraining || hasNeverWorked || in.Dispositions[instance.ID] == groupstatus.Remove {
-			return false
-		}
+	if slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool { return r.canDrainAnyway(in, instance) }) {
+		return false
 	}
 
 	isRolling := false
@@ -66,6 +61,13 @@ func (r Record) isOnlyBooting(in input.Cluster, plan planSummary) bool {
 		isRolling = true
 	}
 	return isRolling
+}
+
+// canDrainAnyway reports whether an instance can be drained even if its group can spare no node.
+func (r Record) canDrainAnyway(in input.Cluster, instance topology.Instance) bool {
+	isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
+	hasNeverWorked := in.Dispositions[instance.ID].IsOld() && !r.IsValidated(instance.ID)
+	return isDraining || hasNeverWorked || in.Dispositions[instance.ID] == groupstatus.Remove
 }
 
 // isBooting reports whether a group can spare no node until a new instance, which still has time, is validated.

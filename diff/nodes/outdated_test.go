@@ -106,7 +106,7 @@ func TestFutureRollAtAddsNoteButNoChange(t *testing.T) {
 		if len(plan.Notes) != c.want || plan.Empty() == (c.now == evening) {
 			t.Errorf("at %s: got notes %v and changes %+v; want a note only before roll-at, and a change only from then on", c.now, plan.Notes, plan.Changes)
 		}
-		if c.want == 1 && !slices.Contains(plan.Notes, diff.Note{g.Ref(), "at 2026-11-21T22:00:00Z, quorate.dev/roll-at replaces its older instances, including i-1, i-2"}) {
+		if c.want == 1 && !slices.Contains(plan.Notes, diff.Note{Ref: g.Ref(), Text: "at 2026-11-21T22:00:00Z, quorate.dev/roll-at replaces its older instances, including i-1, i-2"}) {
 			t.Errorf("notes = %v, want one that announces the roll of i-1 and i-2", plan.Notes)
 		}
 	}

@@ -31,7 +31,7 @@ func TestDeferredGroupKeepsItsInstances(t *testing.T) {
 	if diff := cmp.Diff(expected, changesByRef(plan)); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff([]diff.Note{{have.Ref(), "its instances stay until the last upgrade step"}}, plan.Notes); diff != "" {
+	if diff := cmp.Diff([]diff.Note{{Ref: have.Ref(), Text: "its instances stay until the last upgrade step"}}, plan.Notes); diff != "" {
 		t.Error(diff)
 	}
 

@@ -304,12 +304,6 @@ func (c *Condition) UnmarshalJSON(data []byte) error {
 
 	*c = Condition(decoded.plainCondition)
 	c.Decoded = &decoded.Sentences
-
-	// Format 1 was first written without message IDs. Each message then had a code of its own, with the same name.
-	if c.MessageID == "" {
-		c.MessageID = MessageID(c.Code)
-		c.Code = cmp.Or(messages[c.MessageID].code, c.Code)
-	}
 	return nil
 }
 

@@ -77,10 +77,9 @@ func TestAStoredConditionKeepsItsMessage(t *testing.T) {
 		code   Code
 		id     MessageID
 	}{
-		"of this release":         {`{"code":"RestoreNoBackup","messageID":"RestoreBackupCorrupt"}`, CodeRestoreNoBackup, RestoreBackupCorrupt},
-		"from before message IDs": {`{"code":"RestoreBackupCorrupt"}`, CodeRestoreNoBackup, RestoreBackupCorrupt},
-		"of a newer release":      {`{"code":"NewCode","messageID":"NewMessage"}`, "NewCode", "NewMessage"},
-		"that is not set":         {`{"code":""}`, "", ""},
+		"of this release":    {`{"code":"RestoreNoBackup","messageID":"RestoreBackupCorrupt"}`, CodeRestoreNoBackup, RestoreBackupCorrupt},
+		"of a newer release": {`{"code":"NewCode","messageID":"NewMessage"}`, "NewCode", "NewMessage"},
+		"that is not set":    {`{"code":""}`, "", ""},
 	} {
 		var got Condition
 		if err := json.Unmarshal([]byte(test.stored), &got); err != nil {
