@@ -286,7 +286,7 @@ var importRules = map[string]importRule{
 	"sync/leader": {
 		[]string{
 			"apply", "desired", "internal/awscall", "internal/clock", "internal/condition", "internal/durable", "internal/format",
-			"internal/kopsstore", "internal/netutil", "internal/printable", "internal/topology", "internal/watchdog",
+			"internal/kopsstore", "internal/lists", "internal/netutil", "internal/printable", "internal/topology", "internal/watchdog",
 			"sync/reconcile/lease", "sync/state",
 		},
 		"it elects a leader and takes its leases, without knowing what the leader does with them",
