@@ -8,7 +8,7 @@
 //	})
 //
 // permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are disruptive.
-// irreversible.go identifies the changes that cannot be undone.
+// It also identifies those that cannot be undone.
 //
 // docs/adr/disruption-permits.md gives the reasons.
 package disruption

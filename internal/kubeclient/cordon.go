@@ -17,15 +17,21 @@ import (
 )
 
 // Cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down. It evicts nothing, and
-// returns the node as it is afterwards. It does nothing if the drain has cordoned the node already. The drain's start time is
-// recorded only once.
+// returns the node as it is afterwards.
 func (c Cluster) Cordon(ctx context.Context, node kube.Node) (kube.Node, error) {
+	err := c.cordon(ctx, &node)
+	return node, err
+}
+
+// cordon is like [Cluster.Cordon], and updates *node to match. It does nothing if the drain has cordoned the node already. The
+// drain's start time is recorded only once.
+func (c Cluster) cordon(ctx context.Context, node *kube.Node) error {
 	if node.FormatErr != nil {
-		return node, node.FormatErr
+		return node.FormatErr
 	}
 
 	if !node.Draining.IsZero() && !node.Schedulable {
-		return node, nil
+		return nil
 	}
 
 	if node.Draining.IsZero() {
@@ -44,11 +50,11 @@ func (c Cluster) Cordon(ctx context.Context, node kube.Node) (kube.Node, error) 
 		annotations[priorCordonAnnotation] = node.PriorCordon
 	}
 
-	if err := c.patchNode(ctx, node, cordonPatch(annotations)); err != nil {
-		return node, fmt.Errorf("cordon node %s: %w", node.Name, err)
+	if err := c.patchNode(ctx, *node, cordonPatch(annotations)); err != nil {
+		return fmt.Errorf("cordon node %s: %w", node.Name, err)
 	}
 	node.Schedulable = false
-	return node, nil
+	return nil
 }
 
 // PostponeDrain uncordons a node that could not be drained, and annotates it so that its drain is retried after the other nodes.

@@ -49,8 +49,7 @@ func (c Cluster) Drain(ctx context.Context, node kube.Node, options DrainOptions
 	options.Cache = cmp.Or(options.Cache, &DrainCache{})
 
 	// The cordon comes first, so that the scheduler adds no pod after the pods are listed.
-	node, err := c.Cordon(ctx, node)
-	if err != nil {
+	if err := c.cordon(ctx, &node); err != nil {
 		return Progress{}, err
 	}
 

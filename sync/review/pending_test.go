@@ -185,7 +185,7 @@ func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
 			base:          strings.ReplaceAll(waiting, "172.20.", "172.21."),
 			merged:        waiting,
 			needsApproval: true,
-			wantComment:   "mends a plan that is refused",
+			wantComment:   "repairs a plan that is refused",
 		},
 	} {
 		run := func(t *testing.T) {

@@ -66,7 +66,7 @@ func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error
 	// No commit describes a cluster that is adopted, or whose manifests are repaired. What runs takes the place of the base.
 	proposal.Difference, err = p.compareCommits(ctx, merge, live.State.HasControlPlane())
 	if errors.Is(err, errNoBase) {
-		proposal.Release = "adds or mends the manifests of a cluster that exists"
+		proposal.Release = "adds or repairs the manifests of a cluster that exists"
 		return proposal, nil
 	}
 	if err != nil {
@@ -177,9 +177,9 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 	case overwritesDrift(merged, base):
 		return "overwrites drift that waits for a confirmation"
 	case len(base.Plan.Forbidden()) > 0:
-		return "mends a plan that is refused"
+		return "repairs a plan that is refused"
 	case base.MissingConfirmation().IsSet() && !merged.MissingConfirmation().Is(base.MissingConfirmation().MessageID):
-		return "mends a plan that needs a confirmation"
+		return "repairs a plan that needs a confirmation"
 	case slices.ContainsFunc(base.Plan.Changes, isDropped):
 		return "drops a deletion, for which the rules may have refused the plan"
 	case difference.HasRelaxedSettings():

@@ -71,7 +71,7 @@ func (path upgradePath) findHeldAPIServers() (blockers []condition.Condition) {
 
 	for _, group := range path.heldGroups() {
 		if group.Role.ServesAPI() && slices.ContainsFunc(path.activeInstances(group.Ref()), isOlder) {
-			blockers = append(blockers, path.describeHold(condition.HeldNodesTooOld, group))
+			blockers = append(blockers, path.describeHold(group))
 		}
 	}
 	return blockers
@@ -87,9 +87,9 @@ func (path upgradePath) findHeldKubelets(minor int) (blockers []condition.Condit
 		}
 
 		if slices.ContainsFunc(path.activeInstances(group.Ref()), isKnownToLag) {
-			blockers = append(blockers, path.describeHold(condition.HeldNodesTooOld, group))
+			blockers = append(blockers, path.describeHold(group))
 		} else {
-			blockers = append(blockers, path.describeHold(condition.HeldNodesUnknown, group))
+			blockers = append(blockers, path.describeUnknownHold(group))
 		}
 	}
 	return blockers
@@ -100,7 +100,12 @@ func (path upgradePath) heldGroups() []topology.AutoScalingGroup {
 	return slices.DeleteFunc(groups, func(g topology.AutoScalingGroup) bool { return !path.want.Rolling[g.Ref()].Held })
 }
 
-func (path upgradePath) describeHold(message condition.MessageID, group topology.AutoScalingGroup) condition.Condition {
+func (path upgradePath) describeHold(group topology.AutoScalingGroup) condition.Condition {
 	name := cmp.Or(group.Tags[topology.TagGroup], group.Name)
-	return condition.Of(message, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
+	return condition.Of(condition.HeldNodesTooOld, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
+}
+
+func (path upgradePath) describeUnknownHold(group topology.AutoScalingGroup) condition.Condition {
+	name := cmp.Or(group.Tags[topology.TagGroup], group.Name)
+	return condition.Of(condition.HeldNodesUnknown, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
 }
