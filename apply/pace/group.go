@@ -139,7 +139,7 @@ func (s *groupState) sortOldInstances() {
 
 	slices.SortFunc(s.old, func(a, b Instance) int {
 		return cmp.Or(
-			compareUsefulness(a, b),
+			compareDrainOrder(a, b),
 			cmp.Compare(oldPerZone[b.Zone], oldPerZone[a.Zone]),
 			cmp.Compare(s.perZone[a.Zone], s.perZone[b.Zone]),
 			a.Launched.Compare(b.Launched),
@@ -148,8 +148,8 @@ func (s *groupState) sortOldInstances() {
 	})
 }
 
-// compareUsefulness sorts the instances that serve least first, and those whose drain is blocked last.
-func compareUsefulness(a, b Instance) int {
+// compareDrainOrder sorts the instances that serve least first, and those whose drain is blocked last.
+func compareDrainOrder(a, b Instance) int {
 	return cmp.Or(
 		cmp.Compare(boolToInt(b.Cordoned), boolToInt(a.Cordoned)),
 		cmp.Compare(boolToInt(a.Blocked), boolToInt(b.Blocked)),

@@ -202,7 +202,7 @@ func Retire(group Group) (batch Batch) {
 	slices.SortStableFunc(waiting, func(a, b Instance) int {
 		return cmp.Or(
 			cmp.Compare(boolToInt(b.HasFailingPod && !b.Blocked), boolToInt(a.HasFailingPod && !a.Blocked)),
-			compareUsefulness(a, b),
+			compareDrainOrder(a, b),
 			cmp.Compare(zoneSize[b.ID], zoneSize[a.ID]),
 		)
 	})

@@ -1,5 +1,6 @@
 // Package security finds the edits of a cluster's manifests that a reviewer must see because they can widen access. Start with
-// [Classify] and the table in rules.go. exposure.go judges security group rules in AWS instead of manifests.
+// [Classify] and the table in rules.go. A field that has no rule there is reported too, as unclassified. exposure.go judges security
+// group rules in AWS instead of manifests.
 package security
 
 import (

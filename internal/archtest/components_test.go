@@ -11,11 +11,11 @@ import (
 type componentGraph map[string][]string
 
 // componentOf returns the component that a package belongs to: its top-level directory, or its first two directories below
-// cmd and sync. It returns "" for shared libraries, packaging and development tools.
+// cmd and sync. It returns "" for shared libraries, packaging, test suites and development tools.
 func componentOf(pkg string) string {
 	parts := strings.Split(pkg, "/")
 	switch parts[0] {
-	case "internal", "charts", "examples", "hack":
+	case "internal", "charts", "examples", "hack", "test":
 		return ""
 	case "cmd", "sync":
 		return strings.Join(parts[:min(2, len(parts))], "/")
