@@ -226,3 +226,11 @@ func (h *healthCache) forget(cluster string) {
 
 // Forget drops the cached health of a cluster that is no longer managed.
 func (r *Reconciler) Forget(cluster string) { r.health.forget(cluster) }
+
+// rememberHealth caches the facts of a reconcile that has ended.
+func (r *Reconciler) rememberHealth(cluster desired.Cluster, result Result, facts healthFacts) {
+	if result.Status.Applied {
+		facts.settings.Intent.Changing = false
+	}
+	r.health.put(cluster, facts)
+}

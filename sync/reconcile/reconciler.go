@@ -181,10 +181,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	result.Status = status.Build(result.StatusInput())
 	result.Status.Name = req.Cluster.Name
 
-	if result.Status.Applied {
-		facts.settings.Intent.Changing = false
-	}
-	r.health.put(req.Cluster, facts)
+	r.rememberHealth(req.Cluster, result, facts)
 	if req.Unapplied == nil {
 		r.keepChecks(req, result, checks)
 		r.recordOutcome(ctx, run, result)

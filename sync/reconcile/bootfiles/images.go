@@ -79,14 +79,19 @@ func (r request) storedPins(rendered map[string]string) map[string]string {
 
 	digests := map[string]string{}
 	for _, file := range r.imageFiles { // later files take precedence
-		stillUsed := imagesIn(rendered[file.Path])
-		for name, pins := range imagesIn(file.Content) {
-			if rendered != nil && stillUsed[name] == nil {
+		stillUsed := map[string]bool{}
+		for image := range imagesIn(rendered[file.Path]) {
+			stillUsed[rendering.ImageName(image)] = true
+		}
+
+		for image, pins := range imagesIn(file.Content) {
+			name := rendering.ImageName(image)
+			if name == "" || (rendered != nil && !stillUsed[name]) {
 				continue
 			}
 
 			byTag := slices.Contains(pins, "")
-			pins = slices.DeleteFunc(pins, func(pin string) bool { return pin == "" || slices.Contains(inManifests[name], pin) })
+			pins = slices.DeleteFunc(pins, func(pin string) bool { return pin == "" || slices.Contains(inManifests[image], pin) })
 			if _, known := digests[name]; len(pins) == 1 {
 				digests[name] = pins[0]
 			} else if byTag && !known {
@@ -97,18 +102,16 @@ func (r request) storedPins(rendered map[string]string) map[string]string {
 	return digests
 }
 
-// imagesIn finds the words of the form NAME:TAG and NAME:TAG@DIGEST, and returns the distinct digests of each image, by normalized
-// name. A word without a digest adds "". Only whole words count: foo:1.2 is neither in foo:1.23 nor in myfoo:1.2.
+// imagesIn finds the words of the form NAME:TAG and NAME:TAG@DIGEST, and returns the distinct digests of each image. A
+// word without a digest adds "". Only whole words count: foo:1.2 is neither in foo:1.23 nor in myfoo:1.2.
 func imagesIn(text string) map[string][]string {
 	images := map[string][]string{}
 	for word := range strings.FieldsFuncSeq(text, separatesWords) {
 		image, digest, _ := strings.Cut(word, "@")
-		if hasTag := strings.Contains(strings.Trim(image, ":"), ":"); !hasTag {
-			continue
-		}
-
-		if name := rendering.ImageName(image); name != "" && !slices.Contains(images[name], digest) {
-			images[name] = append(images[name], strings.Clone(digest)) // a cached rendering must not keep the whole file in memory
+		if strings.Contains(strings.Trim(image, ":"), ":") && !slices.Contains(images[image], digest) {
+			// A cached rendering must not keep the whole file in memory.
+			image = strings.Clone(image)
+			images[image] = append(images[image], strings.Clone(digest))
 		}
 	}
 	return images

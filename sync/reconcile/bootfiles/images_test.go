@@ -26,6 +26,7 @@ func TestStoredPinsCompareWholeImageNames(t *testing.T) {
 		{name: "replaced by a mirror", rendered: "image: mirror.example.com/foo:1.2", want: dropped},
 
 		{name: "a manifest has the digest", rendered: "image: foo:1.2", manifest: "image: foo:1.2@sha256:abc", want: dropped},
+		{name: "a manifest spells it otherwise", rendered: "image: foo:1.2", manifest: "image: docker.io/foo:1.2@sha256:abc", want: pinned},
 		{name: "a manifest has it for a longer name", rendered: "image: foo:1.2", manifest: "image: myfoo:1.2@sha256:abc", want: pinned},
 	} {
 		t.Run(c.name, func(t *testing.T) {
