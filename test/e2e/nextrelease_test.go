@@ -30,7 +30,7 @@ func TestScriptNextRelease(t *testing.T) {
 	t.Parallel()
 
 	next := filepath.Join(installPrograms(t, nil), "quorate-next")
-	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", writeOverlay(t), "-ldflags=-s -w", "-o", next, ".")
+	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", writeOverlay(t), "-ldflags=-s -w", "-o", next, repositoryRoot+"/cmd/quorate")
 	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the next release: %v\n%s", err, output)
 	}
