@@ -108,11 +108,11 @@ func (d *runner) runInteractive(ctx context.Context) {
 		case r := <-d.results:
 			switch {
 			case r.Err != nil:
-				d.showWaiting(r.Status.SyncReason().String())
+				d.showWaiting(r.Status.SyncReason().Describe(r.Status.Name).Reason)
 			case r.Status.Converged:
 				d.resetPlanned()
 			default:
-				d.showWaiting(r.Report.Reason())
+				d.showWaiting(r.Report.MainCondition().Describe(r.Status.Name).Reason)
 			}
 		}
 	}

@@ -244,7 +244,7 @@ func (d *runner) awaitResult(ctx context.Context, what string, matches func(resu
 				last = r.Err.Error()
 			} else if reason := r.Report.Reason(); reason != "" {
 				last = reason
-				d.showWaiting(reason)
+				d.showWaiting(r.Report.MainCondition().Describe(r.Status.Name).Reason)
 			}
 			d.recordDrift(r)
 			if r.Status.Converged {
