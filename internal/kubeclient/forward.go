@@ -63,19 +63,9 @@ func (p PortForwarder) openPortForward(ctx context.Context, pod string, port uin
 		Name(pod).
 		SubResource("portforward").
 		URL()
-	upgraded, err := dialStreamConnection(ctx, config, target)
+	conn, err := dialPort(ctx, config, target, port)
 	if err != nil {
 		return nil, explainForbidden(err)
-	}
-
-	// Opening a stream takes no context, so closing the connection is what interrupts it.
-	stop := context.AfterFunc(ctx, func() { upgraded.Close() })
-	defer stop()
-
-	conn, err := forwardPort(upgraded, port)
-	if err != nil {
-		upgraded.Close()
-		return nil, err
 	}
 	return conn, nil
 }
@@ -125,9 +115,12 @@ func (p PortForwarder) findInstanceOf(ctx context.Context, nodeName string) (str
 	return parseInstanceID(node.Spec.ProviderID), nil
 }
 
-// dialStreamConnection opens a multiplexed port-forward connection. Like kubectl, it tries a WebSocket first, and falls back to
-// SPDY if the API server or a proxy rejects that. The dial runs in a goroutine, because client-go's dialer takes no context.
-func dialStreamConnection(ctx context.Context, config *rest.Config, target *url.URL) (httpstream.Connection, error) {
+// dialPort opens a port-forward connection. Like kubectl, it tries a WebSocket first, and falls back to SPDY if the API server or a
+// proxy rejects that.
+//
+// It works in a goroutine, because client-go takes no context. If an API server dies just after the upgrade, opening a stream
+// blocks for 30 seconds, even once the connection is closed. The health of all of etcd would be unknown for that long.
+func dialPort(ctx context.Context, config *rest.Config, target *url.URL, port uint16) (net.Conn, error) {
 	websocketDialer, err := portforward.NewSPDYOverWebsocketDialerForStreaming(target, config)
 	if err != nil {
 		return nil, fmt.Errorf("create a WebSocket dialer: %w", err)
@@ -142,7 +135,7 @@ func dialStreamConnection(ctx context.Context, config *rest.Config, target *url.
 	dialer := portforward.NewFallbackDialerForStreaming(websocketDialer, spdyDialer, shouldFallBack)
 
 	type dialResult struct {
-		conn httpstream.Connection
+		conn net.Conn
 		err  error
 	}
 	results := make(chan dialResult, 1)
@@ -150,7 +143,15 @@ func dialStreamConnection(ctx context.Context, config *rest.Config, target *url.
 		var result dialResult
 		defer func() { results <- result }()
 		defer condition.Recover(&result.err)
-		result.conn, _, result.err = dialer.Dial(portforward.PortForwardProtocolV1Name)
+
+		upgraded, _, err := dialer.Dial(portforward.PortForwardProtocolV1Name)
+		if err != nil {
+			result.err = err
+			return
+		}
+		if result.conn, result.err = forwardPort(upgraded, port); result.err != nil {
+			upgraded.Close()
+		}
 	}()
 
 	select {
