@@ -149,7 +149,7 @@ func (t *pauseTarget) resumeThroughService(ctx context.Context, out io.Writer, n
 	for ended != nil && reportsPause(cluster.Status, *ended) {
 		if time.Now().After(deadline) {
 			fmt.Fprintln(out, "The status shows the pause until the service has reconciled the cluster again.")
-			return nil
+			return explainHalt(name, cluster.Operation)
 		}
 
 		clock.Sleep(ctx, resumePollInterval)
