@@ -314,6 +314,18 @@ func TestARecordOfALaterReleaseIsGenuine(t *testing.T) {
 	}
 }
 
+func TestALogCannotBeginWithAnUnsignedRecord(t *testing.T) {
+	unsigned := []byte(`{"cluster":"ha","format":1,"sequence":1}` + "\n")
+
+	v := newVerifier(Trail{Files: map[string][]byte{recordPath("ha", 1): unsigned}})
+	v.checkClusterChain("ha", v.chains["ha"])
+
+	const want = "record 1 of ha is forged or was edited: it has no valid signature"
+	if len(v.findings) != 1 || v.findings[0].Text != want {
+		t.Errorf("findings = %v, want only %q", v.findings, want)
+	}
+}
+
 func TestNoRecordOfARolloutHidesAnother(t *testing.T) {
 	type step struct {
 		result Result

@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -32,9 +31,8 @@ func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
 }
 
 // findIdentity returns the identity in the cluster's newest record that has a valid signature, or nil. While the cluster belongs
-// to this service, only the key own counts. A log without such a record may be from before Quorate signed them.
+// to this service, only the key own counts.
 func findIdentity(tree Tree, cluster string, head clusterHead, own string) (*Identity, error) {
-	var unproven *Identity
 	for record, err := range readNewestFirst(tree, cluster) {
 		if err != nil {
 			return nil, err
@@ -44,9 +42,8 @@ func findIdentity(tree Tree, cluster string, head clusterHead, own string) (*Ide
 		if signer == own || (signer != "" && !head.Owned) {
 			return record.Identity, nil
 		}
-		unproven = cmp.Or(unproven, record.Identity)
 	}
-	return unproven, nil
+	return nil, nil
 }
 
 // Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's

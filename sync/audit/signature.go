@@ -62,16 +62,10 @@ type provenance struct {
 	previous string
 }
 
-// admit takes the next record. If that is forged, it returns why, as a clause to follow the record's name. A log may begin with
-// records from before Quorate signed them.
+// admit takes the next record. If that is forged, it returns why, as a clause to follow the record's name.
 func (p *provenance) admit(record hashedRecord) (forgery string) {
 	previous := p.previous
 	p.previous = record.Signer
-
-	isUnsigned := record.Signer == "" && record.Signature == ""
-	if isUnsigned && p.signer == "" {
-		return ""
-	}
 
 	signer := record.provenSigner()
 	if signer == "" {

@@ -112,7 +112,7 @@ func describeSigners(chain []hashedRecord) []string {
 		if origin.admit(record) != "" {
 			continue // Verify reports it
 		}
-		if record.Signer != "" && byKey[record.Signer] == nil {
+		if byKey[record.Signer] == nil {
 			keys = append(keys, record.Signer)
 		}
 		byKey[record.Signer] = append(byKey[record.Signer], record)
