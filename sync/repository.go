@@ -6,13 +6,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/sandbox"
@@ -32,7 +30,6 @@ import (
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/review/proposals"
 	"github.com/quorate/quorate/sync/rollouts"
-	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
@@ -365,7 +362,6 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 		FindPipeline:    host.NewPipelineFinder(r.host),
 		OnHealth:        r.publisher.SetReviewHealth,
 		Rollouts:        review.Rollouts{Tracker: r.rollouts.Tracker, FindPullRequests: r.rollouts.FindPullRequests, Status: s.board.Status},
-		Rules:           func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks:       cfg.PlanForks,
 		NoSandbox:       sandbox.Check(),
 		MaxAge:          cfg.MaxAge,
@@ -392,17 +388,4 @@ func (s *Service) pullRequestAccess() *access.Provider {
 		Environment: own.Environment,
 		ReadOnly:    true,
 	})
-}
-
-// validateRules returns the problems of quorate.yaml at a commit.
-func validateRules(repo *gitrepo.PullMirror, commit string) []desired.Problem {
-	data, err := repo.File(commit, rules.File)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return []desired.Problem{{File: rules.File, Severity: desired.Error, Message: err.Error()}}
-	}
-	_, problems := rules.Read(data)
-	return problems
 }

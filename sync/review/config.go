@@ -51,8 +51,6 @@ type Config struct {
 	Owner func(cluster string) string
 	// ListClusters returns what the rules know of each cluster on the branch.
 	ListClusters func() []rules.ClusterState
-	// Rules validates quorate.yaml at a commit and returns its problems.
-	Rules func(commit string) []desired.Problem
 
 	// PublishPlan publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
 	// commit. Both are empty if there is no page that reviewers can open.

@@ -473,7 +473,6 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 		Shown: shown,
 		Host:  d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
-		Rules:           func(string) []desired.Problem { return nil },
 		PublishPlan:     func(render.Page) (string, string) { return "", "" },
 		PendingStatuses: func() []commitstatus.Status { return nil },
 		FailedStatuses:  func() map[string]error { return nil },

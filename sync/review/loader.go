@@ -136,7 +136,10 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		return impact, nil
 	}
 
-	impact.problems = append(impact.problems, l.cfg.Rules(result.Commit)...)
+	if proposed.rules.exists {
+		_, problems := rules.Read([]byte(proposed.rules.text))
+		impact.problems = append(impact.problems, problems...)
+	}
 	if len(impact.errorProblems()) > 0 {
 		return impact, nil
 	}
@@ -347,7 +350,7 @@ func (l *loader) readRules(commit string) rules.Rules {
 		return rules.Rules{}
 	}
 
-	parsed, _ := rules.Read(data) // Config.Rules reports the problems
+	parsed, _ := rules.Read(data) // a pull request that changes the file is told its problems
 	return parsed
 }
 

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -19,13 +18,7 @@ func TestAMisspeltKeyInTheRulesIsTheOnlyProblem(t *testing.T) {
 		d := newFakeEnv(t)
 		d.push("a", map[string]string{rules.File: valid, "one": withoutConfigBase})
 		d.propose(7, "b", map[string]string{rules.File: strings.Replace(valid, "atOnce", "atOnse", 1), "one": withoutConfigBase + "# edited\n"})
-		d.startService(t, func(cfg *Config) {
-			cfg.Rules = func(commit string) []desired.Problem {
-				data, _ := d.File(commit, rules.File)
-				_, problems := rules.Read(data)
-				return problems
-			}
-		})
+		d.startService(t)
 		advance(time.Second)
 
 		wantContains(t, "the comment", d.stickyComment(7, commentName),

@@ -388,16 +388,13 @@ func TestOversizedOrUnrelatedPullRequestFailsWithAReason(t *testing.T) {
 func TestTheRulesAreValidatedToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
-		d.push("a", map[string]string{rules.File: "x"})
-		d.propose(7, "b", map[string]string{rules.File: "y"})
-		d.startService(t, func(c *Config) {
-			c.Rules = func(string) []desired.Problem {
-				return []desired.Problem{{File: rules.File, Line: 3, Severity: desired.Error, Message: "soak is no time"}}
-			}
-		})
+		const valid = "apiVersion: quorate.dev/v1\nkind: Rules\n"
+		d.push("a", map[string]string{rules.File: valid})
+		d.propose(7, "b", map[string]string{rules.File: valid + "atOnse: 1\n"})
+		d.startService(t)
 		advance(time.Second)
-		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "failure: quorate.yaml:3:0: soak is no time")
-		wantContains(t, "comment", d.stickyComment(7, "plan"), "- `quorate.yaml:3`: `soak is no time`")
+		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "failure: quorate.yaml:3:1")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "- `quorate.yaml:3 atOnse`: ")
 	})
 }
 
@@ -414,19 +411,7 @@ func TestRulesChangeListsTheAffectedClusters(t *testing.T) {
 		d.propose(7, "b", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: '`|prod', paths: [two/**], after: [dev], soak: 30m}\n"))
 		d.propose(8, "c", withEnvironments("- {name: prod, paths: [two/**], after: [dev], soak: 2h}\n"))
 		d.propose(9, "d", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h} # as before\n"))
-		read := func(commit string) (rules.Rules, []desired.Problem) {
-			data, err := d.File(commit, rules.File)
-			if err != nil {
-				t.Error(err)
-			}
-			return rules.Read(data)
-		}
-		d.startService(t, func(c *Config) {
-			c.Rules = func(commit string) []desired.Problem {
-				_, problems := read(commit)
-				return problems
-			}
-		})
+		d.startService(t)
 		advance(time.Second)
 		wantContains(t, "valid", d.status("b", "quorate/plan"), "success: quorate.yaml is valid, and changes the rules of one cluster")
 		wantContains(t, "valid", d.stickyComment(7, "plan"), "**The rules change**\n\n- For `two.example.com`:\n  - `environment: prod → '\\|prod`\n  - `soak: 2 h → 30 min`\n")
