@@ -3,6 +3,7 @@
 package reconcile_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -67,24 +68,52 @@ func TestADeletedGroupReturnsAsItWasDuringAFreeze(t *testing.T) {
 
 func TestADeletedGroupThatMayNotReturnIsMissing(t *testing.T) {
 	t.Parallel()
-	for name, annotate := range map[string]func(*scenario){
-		"the cluster is paused":  func(n *scenario) { n.annotate("paused", "incident") },
-		"drift is only reported": func(n *scenario) { n.annotate("drift", "report") },
+	for _, test := range []struct {
+		name              string
+		annotation, value string
+		group             string
+		wantHealth        health.State
+		wantSync          status.Sync
+	}{
+		{
+			name:       "the cluster is paused",
+			annotation: "paused", value: "incident",
+			group:      workers,
+			wantHealth: health.Down, wantSync: status.Paused,
+		},
+		{
+			name:       "drift is only reported, and the workers are gone",
+			annotation: "drift", value: "report",
+			group:      workers,
+			wantHealth: health.Down, wantSync: status.Blocked,
+		},
+		{
+			name:       "drift is only reported, and a control-plane group is gone",
+			annotation: "drift", value: "report",
+			group:      controlPlaneGroup("b"),
+			wantHealth: health.Degraded, wantSync: status.Blocked,
+		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
-				annotate(n)
+				n.annotate(test.annotation, test.value)
 				n.reconcileForMinutes(3)
 
-				n.deleteGroup(workers)
+				n.deleteGroup(test.group)
 				n.process = n.process.successor()
 				n.reconcileForMinutes(3)
 
-				finding := n.last.Status.Health.WorstFinding()
-				if n.last.Status.Health.State != health.Down || !strings.Contains(finding.Cause(), workers+" has been deleted in AWS") {
-					t.Errorf("the cluster is %s, want Down for the deleted group: %s", n.last.Status.Health.State, finding)
+				got := n.last.Status
+				isAboutGroup := func(c condition.Condition) bool {
+					return strings.Contains(c.Cause(), test.group+" has been deleted in AWS")
+				}
+				if got.Health.State != test.wantHealth || !slices.ContainsFunc(got.Health.Findings, isAboutGroup) {
+					t.Errorf("the cluster is %s, want %s for the deleted group: %s", got.Health.State, test.wantHealth, got.Health.Findings)
+				}
+				if got.Sync != test.wantSync {
+					t.Errorf("the sync is %s, want %s: %s", got.Sync, test.wantSync, got.Conditions)
 				}
 			})
 		})

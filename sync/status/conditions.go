@@ -6,8 +6,10 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxListedBlockers is how many of the resources that block a deletion its condition names.
@@ -37,6 +39,9 @@ func (in Input) listConditions() []condition.Condition {
 		return uniqueConditions(slices.Concat(all, warnings))
 	}
 
+	if in.waitsForDeletedGroup() {
+		all = append(all, in.Drift.Reported)
+	}
 	all = uniqueConditions(in.mergeUnobservable(all))
 	if !in.keepsMainReasonFirst() {
 		all = in.withBlockerFirst(all)
@@ -46,6 +51,15 @@ func (in Input) listConditions() []condition.Condition {
 		return nil // the next reconcile verifies the changes; drift does not block that
 	}
 	return uniqueConditions(slices.Concat(all, warnings))
+}
+
+// waitsForDeletedGroup reports whether the plan is done, and a group that was deleted outside Git returns only with a confirmation.
+// Its instances would otherwise seem to be on their way, although Auto Scaling has nothing to launch them in.
+func (in Input) waitsForDeletedGroup() bool {
+	createsGroup := func(c diff.Change) bool {
+		return c.Ref.Kind == topology.KindAutoScalingGroup && c.Effect == diff.Create
+	}
+	return in.isPlanDone() && slices.ContainsFunc(in.Drift.Uncorrected, createsGroup)
 }
 
 // keepsMainReasonFirst reports whether the main reason is a failure, a refusal or a pause, which no other condition displaces.
