@@ -111,7 +111,9 @@ func (f *gitFollower) config(ctx context.Context) (sync.Config, error) {
 // hostAPI is the API of a Git host that has no pull requests and accepts every commit status.
 func hostAPI(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	if r.Method == http.MethodGet && (strings.HasSuffix(r.URL.Path, "/pulls") || strings.HasSuffix(r.URL.Path, "/statuses")) {
+	path := r.URL.Path
+	isList := strings.HasSuffix(path, "/pulls") || strings.HasSuffix(path, "/statuses") || strings.Contains(path, "/matching-refs/")
+	if r.Method == http.MethodGet && isList {
 		fmt.Fprint(w, "[]")
 	} else {
 		fmt.Fprint(w, "{}")
