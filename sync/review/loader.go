@@ -136,15 +136,13 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		return impact, nil
 	}
 
-	if proposed.rules.exists {
-		_, problems := rules.Read([]byte(proposed.rules.text))
-		impact.problems = append(impact.problems, problems...)
-	}
+	mergedRules, problems := proposed.rules.parse()
+	impact.problems = append(impact.problems, problems...)
 	if len(impact.errorProblems()) > 0 {
 		return impact, nil
 	}
 
-	impact.mergedRules = l.readRules(result.Commit)
+	impact.mergedRules = mergedRules
 	impact.ruleChanges = book.diffRules(impact.mergedRules, manifestPaths(merged))
 	impact.problems = append(impact.problems, impact.mergedRules.FindUnmatchedEnvironments(manifestPaths(merged))...)
 
@@ -311,11 +309,9 @@ func (l *loader) readRulebook(base string) (baseRulebook, error) {
 		return baseRulebook{baseRulesInvalid: true}, nil
 	case err != nil:
 		return baseRulebook{}, err
-	case !file.exists:
-		return baseRulebook{}, nil
 	}
 
-	parsed, problems := rules.Read([]byte(file.text))
+	parsed, problems := file.parse()
 	if len(problems) > 0 {
 		return baseRulebook{baseRulesInvalid: true}, nil
 	}
@@ -326,6 +322,14 @@ func (l *loader) readRulebook(base string) (baseRulebook, error) {
 type rulesFile struct {
 	exists bool
 	text   string
+}
+
+// parse returns the rules and the problems of the file. A missing file has neither.
+func (f rulesFile) parse() (rules.Rules, []desired.Problem) {
+	if !f.exists {
+		return rules.Rules{}, nil
+	}
+	return rules.Read([]byte(f.text))
 }
 
 func (l *loader) readRulesFile(commit string) (rulesFile, error) {
