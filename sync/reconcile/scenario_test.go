@@ -340,9 +340,7 @@ func (n *scenario) deleteObjects(text string) (count int) {
 }
 
 func (n *scenario) executeRestoreCommands() {
-	n.sim.mu.Lock()
 	hasMajority := n.sim.countMembers("main") >= 2
-	n.sim.mu.Unlock()
 	if hasMajority && n.deleteObjects(restore.CommandPath) > 0 {
 		n.restores++
 		n.sim.clusterID++

@@ -351,7 +351,7 @@ func (g *sim) markMembersDown(host awssim.Guest, members []string) {
 	if g.wasComplete {
 		g.lostZones = append(g.lostZones, host.Zone)
 		for _, name := range []string{"main", "events"} {
-			g.minMembersUp = min(g.minMembersUp, g.countMembers(name))
+			g.minMembersUp = min(g.minMembersUp, g.countMembersLocked(name))
 		}
 	}
 }
@@ -377,6 +377,12 @@ func (g *sim) removeWorker(id string) {
 }
 
 func (g *sim) countMembers(etcd string) int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.countMembersLocked(etcd)
+}
+
+func (g *sim) countMembersLocked(etcd string) int {
 	n := 0
 	for key := range g.membersUp {
 		if strings.HasPrefix(key, etcd+"/") {
