@@ -38,7 +38,7 @@ func applyCommand() *cobra.Command {
 		Short: "Apply manifests to AWS, and wait until the clusters are ready",
 		Example: `  quorate apply clusters/ha.example.com
   quorate apply clusters --cluster ha.example.com --yes`,
-		Long: `Print the plan, ask for confirmation, and apply it, one cluster at a time, until
+		Long: fmt.Sprintf(`Print the plan, ask for confirmation, and apply it, one cluster at a time, until
 AWS matches the manifests and the cluster is healthy. While it waits (for AWS, a
 zone or etcd), it prints why. Like quorate run, it logs each write to AWS and
 each halt to standard error; --log-level warn leaves out the writes.
@@ -51,9 +51,9 @@ If a service manages the cluster, the command waits until that is idle, and its
 changes reach the audit log. A clone that lacks the service's commit needs the
 ID that the command prints, in --confirm.
 
-Stopping it at any point loses nothing: run it again to continue. Exits 0 on
-success, and 1 if a step failed, a change is forbidden, or there was no progress
-for the time given by --progress-deadline.`,
+Stopping it at any point loses nothing: run it again to continue. Exits %d on
+success, and %d if a step failed, a change is forbidden, or there was no progress
+for the time given by --progress-deadline.`, exitOK, exitFailure),
 	}
 
 	selected.addFlags(cmd)

@@ -33,7 +33,7 @@ func backupsCommand() *cobra.Command {
 		Use:     "backups [CLUSTER] [PATH…]",
 		Short:   "List etcd backups and volume snapshots, and verify backups",
 		Example: "  quorate backups clusters --cluster ha.example.com --verify",
-		Long: `List etcd-manager's backups and the EBS snapshots of the etcd volumes, newest
+		Long: fmt.Sprintf(`List etcd-manager's backups and the EBS snapshots of the etcd volumes, newest
 first, with their age, size and verification result. It needs neither a running
 cluster nor valid manifests, and changes nothing. It ends with the annotations
 that restore the newest backup, or the one given by --backup.
@@ -42,8 +42,8 @@ With --verify, it restores the newest backup of each etcd cluster into a
 scratch directory on this computer, checks it, and deletes it again. A backup
 holds all Secrets of the cluster. The result is printed and not stored.
 
-Exits 1 if --verify finds a corrupt backup or cannot verify one, and 2 if
-the command line or the manifest is invalid.`,
+Exits %d if --verify finds a corrupt backup or cannot verify one, %d if the
+manifest is invalid, and %d if the command line is.`, exitFailure, exitInvalid, cli.ExitUsage),
 	}
 
 	flags := cmd.Flags()

@@ -26,7 +26,7 @@ func checkCommand() *cobra.Command {
 		Use:     "check [CLUSTER] [PATH…]",
 		Short:   "Show what is wrong with a cluster, what is running, and who must act",
 		Example: "  quorate check ha.example.com --wait 10m",
-		Long: `Show a cluster's status: the operation that is running or queued, its health and
+		Long: fmt.Sprintf(`Show a cluster's status: the operation that is running or queued, its health and
 its sync, each problem with who must act and the next step. Nothing is changed.
 
 Below that, show the details: instances, nodes, system pods, DNS names, etcd
@@ -39,13 +39,13 @@ The output has at most 25 lines: the root cause with the next command, and the
 worst problems. --output wide shows every result, and what the loss of each zone
 would cost.
 
-The exit code is 0 if no check has a failure, and the cluster is either Healthy
-with no node starting or being replaced, or stopped on purpose. It is 1
-otherwise, and 2 if a manifest is invalid or there is no such cluster. With
---wait, it retries until the exit code would be 0.
+The exit code is %[1]d if no check has a failure, and the cluster is either Healthy
+with no node starting or being replaced, or stopped on purpose. It is %[2]d
+otherwise, and %[3]d if a manifest is invalid or there is no such cluster. With
+--wait, it retries until the exit code would be %[1]d.
 
 If the manifests are missing or invalid, the last accepted settings are used:
-quorate check CLUSTER --state-store s3://BUCKET needs no manifest.`,
+quorate check CLUSTER --state-store s3://BUCKET needs no manifest.`, exitOK, exitFailure, exitInvalid),
 	}
 
 	flags := cmd.Flags()

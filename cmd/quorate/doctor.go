@@ -33,7 +33,7 @@ func doctorCommand() *cobra.Command {
 		Example: `  quorate doctor clusters --role-arn arn:aws:iam::123456789012:role/quorate
   quorate doctor clusters --plan-only
   quorate doctor clusters --cluster ha.example.com --bundle bundle.json`,
-		Long: `Check the AWS credentials and their permissions, the state store bucket and the
+		Long: fmt.Sprintf(`Check the AWS credentials and their permissions, the state store bucket and the
 expiry of its old versions, the cluster's lease (its lock), the kops version,
 the connections to Kubernetes and etcd, and that planning works. All problems
 are listed at once, each with a remedy. The cluster is not changed: write
@@ -51,8 +51,8 @@ Run it where the service will run, with the same credentials and flags. With
 --repo and no PATH, it reads the manifests from the repository. In the service's
 pod, it takes the flags of the service: kubectl exec quorate-0 -- quorate doctor
 
-Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
-2 if the command line or a manifest is invalid.`,
+Exits %d if there are at most warnings, %d if a check failed or could not run,
+%d if a manifest is invalid, and %d if the command line is.`, exitOK, exitFailure, exitInvalid, cli.ExitUsage),
 	}
 
 	opts.selection.addFlags(cmd)
@@ -232,7 +232,7 @@ func (o *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 	}
 	finding.Code = why.Code
 	finding.Message = why.Cause()
-	finding.Action = why.Remedy() + "; see docs/how-to/require-approvals.md"
+	finding.Action = why.Remedy() + "; see https://github.com/quorate/quorate/blob/main/docs/how-to/require-approvals.md"
 	return finding
 }
 

@@ -31,16 +31,17 @@ func historyCommand() *cobra.Command {
 		Use:     "history [CLUSTER]",
 		Short:   "Show rollouts and other changes from the audit log, or verify the log",
 		Example: "  quorate history ha.example.com --since 36h --steps\n  quorate history --verify --repo clusters",
-		Long: `Show the audit log, which the service writes to the repository's Git notes.
+		Long: fmt.Sprintf(`Show the audit log, which the service writes to the repository's Git notes.
 Each rollout is one entry, with its result. Commands, repairs, refusals,
 corrections of drift and changes of the status, such as an outage, have entries
 of their own. This needs only a clone of the repository, and works offline.
 
 With --verify, check the whole log for forged, edited, deleted or reordered
-records instead. It prints each finding, and exits 1 if there is any. It exits 3
+records instead. It prints each finding, and exits %d if there is any. It exits %d
 if a cluster's service has reported records of another key, which may be a
 forger's. It also names the records whose commits do not explain the whole
-change. docs/reference/audit-log.md lists what it can and cannot detect.`,
+change. For what it can and cannot detect, see
+https://github.com/quorate/quorate/blob/main/docs/reference/audit-log.md`, exitFailure, exitUnproven),
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {

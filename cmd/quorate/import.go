@@ -35,11 +35,11 @@ func importCommand() *cobra.Command {
 		Use:     "import CLUSTER --state-store s3://BUCKET/PREFIX",
 		Short:   "Export the manifests of an existing kops cluster",
 		Example: "  quorate import ha.example.com --state-store s3://state.example.com --dir clusters",
-		Long: `Export the manifests of an existing cluster from its kops state store into a
+		Long: fmt.Sprintf(`Export the manifests of an existing cluster from its kops state store into a
 folder named after the cluster, without the defaults that kops fills in. Nothing
 in the state store or in AWS is changed, and keys and secrets are not read.
 
-Exits 1 if the manifests need a correction; the files are still written.`,
+Exits %d if the manifests need a correction; the files are still written.`, exitFailure),
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {

@@ -94,12 +94,12 @@ func resumeCommand() *cobra.Command {
 		Use:     "resume CLUSTER",
 		Short:   "Resume changes to a paused cluster",
 		Example: "  quorate resume ha.example.com",
-		Long: `End the pause of a cluster, whether it came from quorate pause or the UI.
-A running service continues within its poll interval. Exits 1 if the
+		Long: fmt.Sprintf(`End the pause of a cluster, whether it came from quorate pause or the UI.
+A running service continues within its poll interval. Exits %d if the
 annotation quorate.dev/paused is still set, or if a rollout has halted: both
 need a commit.
 
-` + stateStoreHelp,
+`, exitFailure) + stateStoreHelp,
 	}
 
 	target.configureCommand(cmd, target.resumeThroughService, func(ctx context.Context, out io.Writer, found locatedCluster) error {

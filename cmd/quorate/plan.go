@@ -26,13 +26,13 @@ func planCommand() *cobra.Command {
 		Short: "Compare manifests with AWS and print what would change, in order",
 		Example: `  quorate plan clusters/ha.example.com
   quorate plan clusters --cluster ha.example.com`,
-		Long: `Compare manifests (by default those under the current folder) with AWS, and
+		Long: fmt.Sprintf(`Compare manifests (by default those under the current folder) with AWS, and
 print every change in the order in which it would be applied. It makes only
-read-only calls and dry runs. Exits 0 without changes, 2 with changes or
-drift, and 1 on an error or a forbidden change.
+read-only calls and dry runs. Exits %d without changes, %d with changes or
+drift, and %d on an error or a forbidden change.
 
 Credentials come from the AWS SDK's default chain: environment variables, shared
-config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
+config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`, exitOK, exitChanges, exitFailure),
 	}
 
 	opts.selection.addFlags(cmd)

@@ -31,15 +31,15 @@ func renderCommand() *cobra.Command {
 		Example: `  quorate render clusters/dev
   quorate render clusters --cluster dev.example.com
   quorate render clusters/ha.example.com --resources --output json`,
-		Long: `Print the manifests (by default those under the current folder) as Quorate reads
+		Long: fmt.Sprintf(`Print the manifests (by default those under the current folder) as Quorate reads
 them: first a cluster's templates, expanded as by kops toolbox template, then
 its other files. Invalid manifests are printed too, because errors in templates
 refer to line numbers in this output for a single cluster. Problems go to
-standard error. Exits 1 on an error.
+standard error. Exits %d on an error.
 
 With --resources, print the AWS resources that one cluster's manifests describe,
 without calling AWS. Manifests do not contain the account ID; set AWS_ACCOUNT_ID
-to supply it.`,
+to supply it.`, exitFailure),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if resources {
 				return renderResources(cmd, &selected, output)

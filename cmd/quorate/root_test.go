@@ -15,12 +15,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
-// runnableCommands returns the visible leaf commands at or below c. It skips completion, which Cobra documents itself.
 var update = flag.Bool("update", false, "rewrite the reference of the commands")
 
+// runnableCommands returns the visible leaf commands at or below c. It skips completion, which Cobra documents itself.
 func runnableCommands(c *cobra.Command) (all []*cobra.Command) {
 	if c.Name() == "completion" {
 		return nil
@@ -95,14 +96,67 @@ func TestAnUnknownSubcommandFails(t *testing.T) {
 	}
 }
 
+const commandsIntroduction = `# Commands
+
+This page is generated from the help of each command. An invalid command line exits %d, and a command that a signal interrupts exits
+%d (SIGINT) or %d (SIGTERM). The flags that several commands take are described once, under [Shared flags](#shared-flags).
+`
+
+// A flagDefinition is equal for two commands if their help describes a flag alike.
+type flagDefinition struct{ name, usage, defaultValue string }
+
+func definitionOf(f *pflag.Flag) flagDefinition { return flagDefinition{f.Name, f.Usage, f.DefValue} }
+
+// collectSharedFlags returns a command with the flags that several of the commands define alike. Of several definitions with
+// one name, it has the most common.
+func collectSharedFlags(commands []*cobra.Command) *cobra.Command {
+	counts := map[flagDefinition]int{}
+	commonest := map[string]*pflag.Flag{}
+	for _, c := range commands {
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			counts[definitionOf(f)]++
+			if other := commonest[f.Name]; other == nil || counts[definitionOf(f)] > counts[definitionOf(other)] {
+				commonest[f.Name] = f
+			}
+		})
+	}
+
+	shared := &cobra.Command{}
+	for _, f := range commonest {
+		if counts[definitionOf(f)] > 1 && !f.Hidden {
+			shared.Flags().AddFlag(f)
+		}
+	}
+	return shared
+}
+
+// renderCommand returns the section of a command, which only names the flags that it shares.
+func renderCommand(c, shared *cobra.Command) string {
+	own := &cobra.Command{}
+	var names []string
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if other := shared.Flags().Lookup(f.Name); other != nil && definitionOf(other) == definitionOf(f) {
+			names = append(names, "`--"+f.Name+"`")
+		} else {
+			own.Flags().AddFlag(f)
+		}
+	})
+
+	help := fmt.Sprintf("%s\n\nExamples:\n%s\n\n%s", strings.TrimSpace(c.UseLine()+"\n\n"+c.Long), c.Example, formatFlagGroups(own, 120))
+	section := fmt.Sprintf("\n## %s\n\n%s.\n\n```text\n%s\n```\n", c.CommandPath(), c.Short, strings.TrimSpace(help))
+	if len(names) > 0 {
+		section += "\n[Shared flags](#shared-flags): " + strings.Join(names, ", ") + ".\n"
+	}
+	return section
+}
+
 func TestCommandsPageMatchesHelp(t *testing.T) {
 	t.Setenv("AWS_REGION", "") // it sets a flag's default, which the help shows
 	const file = "../../docs/reference/commands.md"
 	root := rootCommand()
+	shared := collectSharedFlags(runnableCommands(root))
 	var page strings.Builder
-	fmt.Fprintf(&page, "# Commands\n\n`make golden` writes this page from `quorate --help`. An invalid command line exits 64.\n"+
-		"A command that a signal interrupts exits 130 (SIGINT) or 143 (SIGTERM).\n"+
-		"All commands take these flags:\n\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(120))
+	fmt.Fprintf(&page, commandsIntroduction, cli.ExitUsage, cli.ExitInterrupted, cli.ExitTerminated)
 	for _, c := range runnableCommands(root) {
 		if c.DisableFlagParsing { // quorate-sim defines the flags
 			help, err := exec.Command(filepath.Join(testprocess.Quorate(t), "quorate"), c.Name(), "--help").Output()
@@ -113,9 +167,11 @@ func TestCommandsPageMatchesHelp(t *testing.T) {
 			fmt.Fprintf(&page, "\n## %s\n\n%s. This runs the program `%s`.\n\n```text\n%s```\n", c.CommandPath(), c.Short, simProgram, own)
 			continue
 		}
-		fmt.Fprintf(&page, "\n## %s\n\n%s.\n\n```text\n%s\n\nExamples:\n%s\n\n%s```\n",
-			c.CommandPath(), c.Short, strings.TrimSpace(c.UseLine()+"\n\n"+c.Long), c.Example, formatFlagGroups(c, 120))
+		page.WriteString(renderCommand(c, shared))
 	}
+	fmt.Fprintf(&page, "\n## Shared flags\n\nAll commands take these flags:\n\n```text\n%s```\n\n"+
+		"A command takes those of the following flags that its section names:\n\n```text\n%s```\n",
+		root.PersistentFlags().FlagUsagesWrapped(120), formatFlagGroups(shared, 120))
 	if *update {
 		if err := os.WriteFile(file, []byte(page.String()), 0o644); err != nil {
 			t.Fatal(err)

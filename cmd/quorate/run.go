@@ -112,7 +112,7 @@ func addServiceFlags(cmd *cobra.Command, cfg *sync.Config) {
 	})
 	addGroupedFlags(cmd, groupRepository, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.Shard, "shard", "",
-			"name of this service among several that each manage one --path of the repository; see docs/how-to/shard-a-repository.md")
+			"name of this service among several that each manage one --path of the repository; see https://github.com/quorate/quorate/blob/main/docs/how-to/deploy.md#shard-a-repository")
 	})
 	addGroupedFlags(cmd, groupGitHost, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.WebhookAddress, "webhook-listen", "",
@@ -211,7 +211,7 @@ func (w *webFlags) addFlags(cmd *cobra.Command) {
 		f.StringVar(&w.rawPublicURL, "public-url", "", "external URL of the web UI; commit statuses link to it")
 		f.StringVar(&w.signIn.Issuer, "oidc-issuer", "",
 			"OIDC issuer URL for signing in to the web UI; without it, the UI is available only from this host "+
-				"(docs/how-to/use-the-web-ui.md)")
+				"(https://github.com/quorate/quorate/blob/main/docs/how-to/use-the-web-ui.md)")
 		f.StringVar(&w.signIn.ClientID, "oidc-client-id", "", "OIDC client ID")
 		f.StringVar(&w.secretFile, "oidc-client-secret-file", "", "file with the OIDC client secret")
 		f.StringVar(&w.signIn.GroupsClaim, "oidc-groups-claim", "groups", "OIDC claim that lists a user's groups")

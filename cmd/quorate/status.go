@@ -35,7 +35,7 @@ func statusCommand() *cobra.Command {
   quorate status ha.example.com
   quorate status clusters --wait 1h
   quorate status --server https://quorate.example.com --token-file token`,
-		Long: `Show each cluster's health and sync, with the age of the observation and the
+		Long: fmt.Sprintf(`Show each cluster's health and sync, with the age of the observation and the
 reason for any problem. Clusters that need attention come first. With CLUSTER,
 describe that one: each reason with who must act, the remedy and the details,
 and how many instances of each group are wanted, up to date and ready.
@@ -44,13 +44,13 @@ The data comes from AWS, etcd and Kubernetes, or with --server from a running
 service. $QUORATE_SERVER is ignored if you give a PATH or --state-store. Nothing
 is changed.
 
-Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
---wait, also exits 1 if one is not Healthy, Synced and watched by a running
+Exits %[1]d if a cluster is Degraded, Down or Unknown, unless that is planned. With
+--wait, also exits %[1]d if one is not Healthy, Synced and watched by a running
 service in time, and at once if one is Blocked or Paused. The lines below the
 table say what each change waits for, and name each cluster's service.
 
 With --server, run --wait in your clone. Elsewhere it cannot know that you have
-pushed a fix, and ends if the service has yet to see that.`,
+pushed a fix, and ends if the service has yet to see that.`, exitFailure),
 		RunE: opts.run,
 	}
 

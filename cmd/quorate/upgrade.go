@@ -24,13 +24,13 @@ func upgradeCommand() *cobra.Command {
 		Short: "Update manifests to the Kubernetes patch release and images that kops recommends",
 		Example: `  quorate upgrade clusters/dev
   quorate upgrade clusters/dev --kubernetes-version 1.35`,
-		Long: `Update manifests (by default those under the current folder) to the Kubernetes
+		Long: fmt.Sprintf(`Update manifests (by default those under the current folder) to the Kubernetes
 patch release and the images that their kops channel recommends. Comments and
 formatting are kept; for a template, the file that contains the value is edited.
 Nothing is downgraded, and custom images are left alone.
 
 It only edits files, and needs no AWS access: commit the edits to apply them.
-Exits 1 if an edit cannot be made.`,
+Exits %d if an edit cannot be made.`, exitFailure),
 		RunE: func(cmd *cobra.Command, _ []string) error { return opts.run(cmd.Context(), cmd) },
 	}
 

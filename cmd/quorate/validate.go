@@ -21,15 +21,15 @@ func validateCommand() *cobra.Command {
 		Use:     "validate [PATH…]",
 		Short:   "Validate manifests without calling AWS",
 		Example: "  quorate validate clusters",
-		Long: `Check manifests (by default those under the current folder) and quorate.yaml,
+		Long: fmt.Sprintf(`Check manifests (by default those under the current folder) and quorate.yaml,
 without calling AWS. All problems, including those that kops finds, are printed
-with file, line, column and YAML path. Exits 1 on an error, and 0 if there are
+with file, line, column and YAML path. Exits %d on an error, and %d if there are
 only warnings.
 
 Clusters are checked in parallel, with at most one kops process for each
 processor. What kops says is cached in the user's cache directory, by the
 content of the manifests and the kops binary, so kops runs again only for
-clusters that have changed.`,
+clusters that have changed.`, exitFailure, exitOK),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return validateManifests(cmd, &selected, output)
 		},
