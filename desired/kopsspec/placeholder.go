@@ -11,9 +11,9 @@ import (
 
 const (
 	templateMessage = "this is a template, not a manifest; name it in a quorate-template.yaml to have kops toolbox template expand it, " +
-		"or commit the rendered files and list this one in .quorateignore; see docs/how-to/use-templates.md"
+		"or commit the rendered files and list this one in .quorateignore; see https://github.com/quorate/quorate/blob/main/docs/how-to/use-templates.md"
 	variableMessage = "Quorate does not run envsubst, so this variable would stay as it is; write the value, " +
-		"or commit the rendered files and list this one in .quorateignore; see docs/how-to/use-templates.md"
+		"or commit the rendered files and list this one in .quorateignore; see https://github.com/quorate/quorate/blob/main/docs/how-to/use-templates.md"
 )
 
 var (

@@ -162,7 +162,7 @@ func (f *FirstPlan) describeCause(ref topology.Ref) string {
 }
 
 const terraformAdvice = "This cluster appears to have been created with kops update cluster --target terraform. " +
-	"Once Quorate manages it, do not run terraform apply or destroy on it: see docs/how-to/adopt-from-terraform.md."
+	"Once Quorate manages it, do not run terraform apply or destroy on it: see https://github.com/quorate/quorate/blob/main/docs/how-to/adopt-a-cluster.md#clusters-that-terraform-manages"
 
 // firstPlanText returns the advice that is printed below the plan of an existing cluster that Quorate has never applied. It
 // returns nil for other plans.

@@ -312,7 +312,7 @@ func rollsScalingGroup(c diff.Change) bool { return c.Effect == diff.Roll && !c.
 func (p Plan) listBlockers() []string {
 	lines := slices.Clone(p.Blockers)
 	if p.Rollout.VolumesLost && !p.isOutage() && !p.anyChange(diff.Change.RestoresEtcd) {
-		lines = append(lines, "most etcd volumes are deleted: run quorate backups, and follow docs/how-to/restore-etcd.md")
+		lines = append(lines, "most etcd volumes are deleted: run quorate backups, and follow https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md")
 	}
 
 	for _, stage := range p.Rollout.Stages {

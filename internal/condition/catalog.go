@@ -23,7 +23,7 @@ type message struct {
 	safeRemedy string
 	// forwardRemedy replaces a remedy that suggests a revert, while Quorate would refuse that.
 	forwardRemedy string
-	// explanation gives background. It appears only in the documentation.
+	// explanation gives background. Quorate never prints it. The page of the codes has it if the message is its code's only one.
 	explanation string
 
 	// code is set by [Code.define].

@@ -38,7 +38,7 @@ var (
 	EtcdRejectsWrites = CodeEtcdRejectsWrites.define("EtcdRejectsWrites", message{
 		actor:  Operator,
 		text:   "etcd {etcd} is out of space, and rejects writes",
-		remedy: "follow docs/how-to/on-call.md#etcd-is-full",
+		remedy: "follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#etcd-is-full",
 		explanation: "etcd has raised the NOSPACE alarm. Quorate compacts and defragments it, and disarms the alarm if that frees " +
 			"enough space.",
 	})

@@ -10,14 +10,14 @@ var (
 	QuorumLost = CodeQuorumLost.define("QuorumLost", message{
 		actor:       Operator,
 		text:        "etcd {etcd} has lost quorum: {why}",
-		remedy:      "{first}follow docs/how-to/on-call.md#quorum-is-lost",
+		remedy:      "{first}follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorum-is-lost",
 		explanation: "The Kubernetes API fails. Pods that are running keep running.",
 	})
 
 	QuorumInDoubt = CodeQuorumLost.define("QuorumInDoubt", message{
 		actor:  Operator,
 		text:   "etcd {etcd} may have lost quorum: its members in {zones} do not answer, the others have no leader, and the API is down",
-		remedy: "{first}follow docs/how-to/on-call.md#quorum-is-lost",
+		remedy: "{first}follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorum-is-lost",
 		explanation: "The members that do not answer are a majority. If Quorate is only cut off from them, they still work, so check " +
 			"them before you confirm a restore.",
 	})
@@ -25,14 +25,14 @@ var (
 	QuorumUnproven = CodeQuorumLost.define("QuorumUnproven", message{
 		actor:       Operator,
 		text:        "etcd {etcd} may have no quorum: {healthy} of {voters} members are known to be healthy",
-		remedy:      "follow docs/how-to/restore-etcd.md",
+		remedy:      "follow https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md",
 		explanation: "Without quorum the Kubernetes API fails, and Quorate replaces no control-plane node.",
 	})
 
 	EtcdWithoutVoters = CodeQuorumLost.define("EtcdWithoutVoters", message{
 		actor:       Operator,
 		text:        "etcd {etcd} has no voting members",
-		remedy:      "restore it: docs/how-to/restore-etcd.md",
+		remedy:      "restore it: https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md",
 		explanation: "An etcd cluster without voting members accepts no writes.",
 	})
 )
@@ -44,7 +44,7 @@ var (
 	APIDown = CodeAPIDown.define("APIDown", message{
 		actor:       Operator,
 		text:        "the Kubernetes API is down: {why}",
-		remedy:      "{first}follow docs/how-to/on-call.md#a-control-plane-node-is-down",
+		remedy:      "{first}follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#a-control-plane-node-is-down",
 		explanation: "The API does not answer, and every control-plane node has a fault.",
 	})
 )
@@ -76,7 +76,7 @@ var (
 	ControlPlaneNodeDown = CodeControlPlaneNodeDown.define("ControlPlaneNodeDown", message{
 		actor:       Operator,
 		text:        "the control-plane node in {zone} is down: {why}",
-		remedy:      "{first}follow docs/how-to/on-call.md#a-control-plane-node-is-down",
+		remedy:      "{first}follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#a-control-plane-node-is-down",
 		explanation: "etcd still has quorum, but can tolerate one failure fewer. Auto Scaling or Quorate replaces the instance.",
 	})
 )
@@ -103,7 +103,7 @@ var (
 		actor: Operator,
 		text:  "the Kubernetes API does not answer, and its certificates may have expired: every control-plane node is at least {age} old",
 		remedy: "set quorate.dev/roll-at to the current time on the control-plane groups{also}; " +
-			"then follow docs/how-to/on-call.md#certificates-have-expired",
+			"then follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#certificates-have-expired",
 		explanation: "kops issues a node's certificates for 455 to 485 days. After that, no client trusts the API server, and etcd " +
 			"rejects it. A new instance gets new certificates, and attaches the same etcd volumes.",
 	})
@@ -111,7 +111,7 @@ var (
 	ControlPlaneNodesExpired = CodeCertificatesExpire.define("ControlPlaneNodesExpired", message{
 		actor:  Operator,
 		text:   "the control-plane nodes {instances} are not Ready, and are so old that their certificates may have expired",
-		remedy: "check etcd, and replace one of them by hand, as docs/how-to/on-call.md#certificates-have-expired describes",
+		remedy: "check etcd, and replace one of them by hand, as https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#certificates-have-expired describes",
 		explanation: "Quorate takes no control-plane node out while another fails. It may not even see their etcd members, because " +
 			"a kubelet whose certificates have expired forwards no port.",
 	})
@@ -147,7 +147,7 @@ var (
 	EtcdOutdated = CodeEtcdOutdated.define("EtcdOutdated", message{
 		actor:  Operator,
 		text:   "a member of etcd {etcd} runs version {running}, and should run {wanted}",
-		remedy: "follow docs/how-to/maintain-etcd.md#when-etcd-is-not-upgraded",
+		remedy: "follow https://github.com/quorate/quorate/blob/main/docs/how-to/maintain-etcd.md#when-etcd-is-not-upgraded",
 		explanation: "etcd works, but etcd-manager has not finished its upgrade. Until it has, it cannot replace a member that has " +
 			"lost its data.",
 	})
@@ -245,7 +245,7 @@ var (
 	HealthNoAccess = CodeHealthNoAccess.define("HealthNoAccess", message{
 		actor:       Operator,
 		text:        "Quorate has no credentials for {what}",
-		remedy:      "give --keys-from-state or --kubeconfig: docs/how-to/access-kubernetes.md",
+		remedy:      "give --keys-from-state or --kubeconfig: https://github.com/quorate/quorate/blob/main/docs/how-to/access-kubernetes.md",
 		explanation: "Quorate needs credentials for Kubernetes and etcd to determine the health of the cluster.",
 	})
 
@@ -266,7 +266,7 @@ var (
 	EtcdNotChecked = CodeHealthNoAccess.define("EtcdNotChecked", message{
 		actor:       Operator,
 		text:        "the health of etcd could not be checked",
-		remedy:      "let the service reach etcd: docs/how-to/access-kubernetes.md",
+		remedy:      "let the service reach etcd: https://github.com/quorate/quorate/blob/main/docs/how-to/access-kubernetes.md",
 		explanation: "Quorate terminates no control-plane instance without checking the health of etcd.",
 	})
 
@@ -286,7 +286,7 @@ var (
 	ClusterUnreachable = CodeClusterUnreachable.define("ClusterUnreachable", message{
 		actor:  Operator,
 		text:   "{what} cannot be reached: {why}",
-		remedy: "run kubectl get --raw /readyz; then follow docs/how-to/on-call.md#health-is-unknown",
+		remedy: "run kubectl get --raw /readyz; then follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#health-is-unknown",
 		explanation: "Either the network between Quorate and the cluster fails, or the cluster is down. A loss of etcd quorum can have " +
 			"the same symptom.",
 	})
@@ -294,7 +294,7 @@ var (
 	ControlPlaneNoAnswer = CodeClusterUnreachable.define("ControlPlaneNoAnswer", message{
 		actor: Operator,
 		text:  "the control plane cannot be observed: {why}",
-		remedy: "if the API is down, follow docs/how-to/on-call.md#health-is-unknown; otherwise give Quorate access to AWS and to " +
+		remedy: "if the API is down, follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#health-is-unknown; otherwise give Quorate access to AWS and to " +
 			"etcd (--keys-from-state and access to Kubernetes, or --proxy)",
 		explanation: "No control-plane instance is replaced until Quorate can check the health of the control plane.",
 	})

@@ -60,7 +60,7 @@ var (
 		actor: Operator,
 		text: "the cluster's deletion was cancelled after this volume was deleted: an empty one is created; the old data is in a " +
 			"snapshot with the tag {tag}",
-		remedy:      "if most volumes are empty, restore a backup: docs/how-to/restore-etcd.md",
+		remedy:      "if most volumes are empty, restore a backup: https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md",
 		explanation: "Quorate does not restore the snapshot, which holds the writes after the last backup.",
 	})
 

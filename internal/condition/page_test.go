@@ -16,16 +16,15 @@ var update = flag.Bool("update", false, "rewrite docs/reference/conditions.md")
 
 const pageIntroduction = `# Condition codes
 
-Use this page to find out what to do about a code that Quorate shows, such as 'RollHalted' in this commit status:
+A code says what kind of response a problem or a wait needs, and the message before it has the details and the remedy. This commit status has the code 'RollHalted':
 
     halted: node i-0a1b2c3d4e5f60718 is not ready; revert, or set quorate.dev/confirm: retry-4f2a9c1e [RollHalted]
 
-The code says what kind of response is needed, and the message has the details. Codes also appear in 'quorate check', the web UI,
-JSON output, notifications, the audit log and the metric 'quorate_waits_total'. Match on the code in scripts and alerts. Messages, and the
-'messageID' in JSON output, can change between releases.
+Codes also appear in 'quorate check', the web UI, JSON output, notifications, the audit log and the metric 'quorate_waits_total'.
+Match on the code in scripts and alerts, because messages and the 'messageID' in JSON output can change between releases.
 
-The *author* commits to the repository. The *reviewer* approves pull requests. The *operator* runs Quorate, and has access to
-AWS and to the cluster. Each message below is an example. In a plan or a status, it follows the name of the resource that it is about.
+Each entry names who acts. The *author* commits to the repository, the *reviewer* approves pull requests, and the *operator* runs Quorate and has access to
+AWS and to the cluster. [The catalog](../../internal/condition) in the source has every message of a code, with its background.
 
 ## Codes that need a person
 `
@@ -37,7 +36,7 @@ These codes report progress, explain a change in a plan, or say what Quorate or 
 If one lasts longer than you expect, run 'quorate check'.
 `
 
-// examples has the parameters with which the page shows each message.
+// examples has the parameters with which the tests fill in each message.
 type examples map[MessageID]map[string]string
 
 func readExamples(t *testing.T) examples {
@@ -78,30 +77,39 @@ func messagesOf(code Code) (ids []MessageID) {
 }
 
 // renderPage returns the content of docs/reference/conditions.md.
-func renderPage(all examples) string {
+func renderPage() string {
 	var needPerson, selfResolving strings.Builder
 	for _, code := range slices.Sorted(maps.Keys(summaries)) {
 		ids := messagesOf(code)
-		section := &selfResolving
-		if slices.ContainsFunc(ids, func(id MessageID) bool { return messages[id].actor.IsPerson() }) {
-			section = &needPerson
+		actors := listPersons(ids)
+		if len(actors) == 0 {
+			fmt.Fprintf(&selfResolving, "\n### %s\n\n%s\n", code, summaries[code])
+			continue
 		}
 
-		fmt.Fprintf(section, "\n### %s\n\n%s\n\n", code, summaries[code])
-		for _, id := range ids {
-			section.WriteString(renderMessage(all.condition(id)))
+		fmt.Fprintf(&needPerson, "\n### %s\n\n%s (*%s*)\n", code, summaries[code], strings.Join(actors, ", "))
+		if len(ids) == 1 {
+			fmt.Fprintf(&needPerson, "\n%s\n", linkPages(messages[ids[0]].explanation))
 		}
 	}
 	return withBackticks(pageIntroduction) + needPerson.String() + withBackticks(selfResolvingIntroduction) + selfResolving.String()
 }
 
-func renderMessage(c Condition) string {
-	item := fmt.Sprintf("- `%s`\n\n  %s", c.Cause(), messages[c.MessageID].explanation)
-	if c.Who.IsPerson() {
-		item += fmt.Sprintf(" **To do for the %s:** `%s`", c.Who, c.Remedy())
+// listPersons returns the sorted actors of the messages, without AWS and Quorate.
+func listPersons(ids []MessageID) (persons []string) {
+	for _, id := range ids {
+		if actor := messages[id].actor; actor.IsPerson() {
+			persons = append(persons, string(actor))
+		}
 	}
-	return item + "\n"
+	slices.Sort(persons)
+	return slices.Compact(persons)
 }
+
+var pagePath = regexp.MustCompile(`docs/([a-z-]+/([a-z-]+)\.md(#[a-z-]+)?)`)
+
+// linkPages turns each path of a page into a link from docs/reference.
+func linkPages(text string) string { return pagePath.ReplaceAllString(text, "[$2](../$1)") }
 
 // withBackticks replaces single quotes by backticks, which a raw string cannot contain.
 func withBackticks(text string) string { return strings.ReplaceAll(text, "'", "`") }
@@ -137,7 +145,7 @@ func TestEveryCodeHasAMessage(t *testing.T) {
 // docs/reference/conditions.md must match the catalog.
 func TestConditionsPageIsUpToDate(t *testing.T) {
 	const path = "../../docs/reference/conditions.md"
-	want := renderPage(readExamples(t))
+	want := renderPage()
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o600); err != nil {
 			t.Fatal(err)

@@ -103,7 +103,7 @@ var (
 	EtcdScaleDown = CodeChangeForbidden.define("EtcdScaleDown", message{
 		actor:       Author,
 		text:        "etcd-manager removes members at random when their number is reduced, which can lose quorum; {do}",
-		remedy:      "restore the InstanceGroup and its entries in etcdMembers (docs/how-to/replace-an-etcd-member.md#fewer-control-plane-nodes)",
+		remedy:      "restore the InstanceGroup and its entries in etcdMembers (https://github.com/quorate/quorate/blob/main/docs/how-to/replace-an-etcd-member.md#fewer-control-plane-nodes)",
 		explanation: "Reducing the number of control-plane nodes is a manual procedure.",
 	})
 
@@ -140,7 +140,7 @@ var (
 	MemberNotReplaceable = CodeChangeForbidden.define("MemberNotReplaceable", message{
 		actor:       Author,
 		text:        "{volume} cannot be replaced, because etcd has fewer than three members; {do}",
-		remedy:      "remove it from quorate.dev/replace-volume; if its data is damaged, restore a backup (docs/how-to/restore-etcd.md)",
+		remedy:      "remove it from quorate.dev/replace-volume; if its data is damaged, restore a backup (https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md)",
 		explanation: "A member with a new volume copies its data from the other members, which must keep quorum without it.",
 	})
 

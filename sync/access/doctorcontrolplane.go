@@ -19,7 +19,7 @@ const (
 	grantKeysAction = "let this role read pki/private in the state store, as quorate iam-policy --apply does, " +
 		"and leave --keys-from-state on"
 	allowAPIAccessAction = "if you use a proxy, check that it answers; otherwise allow this host in spec.kubernetesApiAccess, " +
-		"or use --proxy or --kubeconfig (docs/how-to/access-kubernetes.md)"
+		"or use --proxy or --kubeconfig (https://github.com/quorate/quorate/blob/main/docs/how-to/access-kubernetes.md)"
 )
 
 func (d *doctor) checkKubernetes(ctx context.Context) []findings.Finding {

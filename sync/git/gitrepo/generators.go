@@ -139,6 +139,6 @@ func (g generator) errorMessage() string {
 	return strings.Join([]string{
 		"Quorate does not run " + g.tool + ", and does not read its sources as manifests",
 		"commit the rendered files (" + g.command + ") in a folder of their own, and list the sources in " + IgnoreFile,
-		"see docs/how-to/use-templates.md",
+		"see https://github.com/quorate/quorate/blob/main/docs/how-to/use-templates.md",
 	}, "; ")
 }

@@ -18,8 +18,8 @@ const (
 )
 
 // Describe formats why a cluster waits or has failed as a status description: the cause, what the user can do about it (the
-// remedy), and the code. If that is too long, the texts in omit are removed first. A remedy is never truncated. If it does not
-// fit, it is replaced by the command that prints it.
+// remedy), and the code. If that is too long, the URL of a page gives way to its path, and then the texts in omit are removed.
+// A remedy is never truncated. If it does not fit, it is replaced by the command that prints it.
 func Describe(why condition.Condition, omit ...string) string {
 	if !why.IsSet() {
 		return why.String()
@@ -28,17 +28,20 @@ func Describe(why condition.Condition, omit ...string) string {
 	code := fmt.Sprintf(" [%s]", why.Code)
 	available := MaxDescription - len(code)
 	fits := func(text string) bool { return utf8.RuneCountInString(text) <= available }
-	if fits(why.WithRemedy()) {
-		return why.WithRemedy() + code
+	for _, whole := range []string{why.WithRemedy(), printable.ShortenPageURLs(why.WithRemedy())} {
+		if fits(whole) {
+			return whole + code
+		}
 	}
 
 	why = why.Shorten()
-	cause := why.Cause()
+	cause := printable.ShortenPageURLs(why.Cause())
 	remedy := cmp.Or(why.OverrideHint(), why.Remedy())                // there is no room for both
 	isTruncatedProblem := why.Who == condition.Author && !fits(cause) // its remedy says where to read the rest
 	if !strings.Contains(why.WithRemedy(), remedy) && !isTruncatedProblem {
 		remedy = ""
 	}
+	remedy = printable.ShortenPageURLs(remedy)
 
 	for _, optional := range omit {
 		if isOmittable(optional) && !fits(joinRemedy(cause, remedy)) {

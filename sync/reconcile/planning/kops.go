@@ -150,7 +150,7 @@ func explainKopsError(err error) error {
 			Short: "kops " + missing.Version + " is not installed",
 			Whole: missing.Cause() + ": " + missing.Remedy,
 		}
-		return condition.Fail(condition.Of(condition.KopsUnavailable, "why", why, "remedy", "see docs/how-to/install-kops.md"))
+		return condition.Fail(condition.Of(condition.KopsUnavailable, "why", why, "remedy", "see https://github.com/quorate/quorate/blob/main/docs/how-to/install-kops.md"))
 	}
 
 	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {

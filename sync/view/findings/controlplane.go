@@ -9,7 +9,7 @@ import (
 )
 
 // followRepair is the remedy for a control-plane node that Quorate may be replacing already.
-const followRepair = "if Sync above shows no replacement, follow docs/how-to/on-call.md#a-control-plane-node-is-down"
+const followRepair = "if Sync above shows no replacement, follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#a-control-plane-node-is-down"
 
 // checkControlPlane checks the control-plane nodes in AWS: their instances are in service, their volumes are attached, and
 // their load balancer targets are healthy. checkEtcd checks the etcd members on them.

@@ -28,7 +28,7 @@ func checkEtcd(f Facts) []Finding {
 	if f.Restoring.IsSet() {
 		found = append(found, failureFinding("restore",
 			f.Restoring.String(),
-			"wait for the commit status; see docs/how-to/restore-etcd.md",
+			"wait for the commit status; see https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md",
 		).withCondition(f.Restoring))
 	}
 
@@ -81,7 +81,7 @@ func checkMembers(report etcdstatus.Report) []Finding {
 	case len(found) == 0:
 		return nil
 	case report.Leader == "":
-		found[0].Action = "if quorum is lost, follow docs/how-to/on-call.md#quorum-is-lost"
+		found[0].Action = "if quorum is lost, follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorum-is-lost"
 	}
 	return append(found, healthy...)
 }
@@ -134,7 +134,7 @@ func checkDatabaseSize(report etcdstatus.Report) []Finding {
 		case len(report.NoSpace) > 0:
 			action = ""
 		case size.Free() >= size.File/4: // a defragmentation frees enough
-			action = "quorate run defragments it in the next maintenance window; see docs/how-to/maintain-etcd.md if it does not"
+			action = "quorate run defragments it in the next maintenance window; see https://github.com/quorate/quorate/blob/main/docs/how-to/maintain-etcd.md if it does not"
 		}
 
 		if used >= etcdstatus.FullPercent {

@@ -390,7 +390,7 @@ warning  manifest       -         1 change is not applied yet
 ok       lease          -         no process is changing the cluster
 ok       instances      -         2 instances are in service in 1 group
 failure  control-plane  master-b  volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)
-                                  → if Sync above shows no replacement, follow docs/how-to/on-call.md#a-control-plane-node-is-down
+                                  → if Sync above shows no replacement, follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#a-control-plane-node-is-down
 ok       etcd           events    members a, b, c are healthy, and a is the leader; quorum survives the loss of 1 member
 ok       etcd           events    the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
 ok       etcd           main      members a, b, c are healthy, and a is the leader; quorum survives the loss of 1 member

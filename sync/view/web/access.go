@@ -37,7 +37,7 @@ func requireLoopback(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !slices.Contains(publicPaths, r.URL.Path) && !netutil.IsLocal(r) {
 			const message = "Without sign-in, the UI is only served to localhost, and not through a proxy. " +
-				"Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md."
+				"Use kubectl port-forward or ssh -L, or set up sign-in: https://github.com/quorate/quorate/blob/main/docs/how-to/use-the-web-ui.md"
 			http.Error(w, message, http.StatusForbidden)
 			return
 		}

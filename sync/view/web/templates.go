@@ -43,6 +43,7 @@ var guidePath = regexp.MustCompile(`docs/[a-z-]+/[a-z-]+\.md(#[a-z-]+)?`)
 
 // splitAtGuide finds the page of the documentation that a remedy names, so that it can be linked.
 func splitAtGuide(remedy string) (parts struct{ Before, Guide, After string }) {
+	remedy = printable.ShortenPageURLs(remedy)
 	parts.Guide = guidePath.FindString(remedy)
 	parts.Before, parts.After, _ = strings.Cut(remedy, parts.Guide)
 	return parts

@@ -340,7 +340,7 @@ components:
         reason: {type: string, description: The first sentence of the cause}
         details: {type: string, description: The rest of the cause}
         cause: {type: string, description: "`what` without the remedy, which is in `action`"}
-        code: {type: string, description: "docs/reference/conditions.md has them"}
+        code: {type: string, description: "https://github.com/quorate/quorate/blob/main/docs/reference/conditions.md has them"}
         messageID: {type: string, description: Which of the code's messages this is. It can change between releases}
         about: {type: string}
         who: {type: string, description: "Who can unblock it: AWS, quorate, author, reviewer, operator, or an owner in the cluster"}
