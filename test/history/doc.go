@@ -5,7 +5,7 @@
 //	with=staging every:type=cp @termination staging:no-boot=nodes 12 kill 30
 //
 // A seed draws such a line. The line alone decides what happens, so a failure can be shrunk by leaving words out.
-// docs/development/histories.md says how to run, read and extend histories. The files, in reading order:
+// test/history/README.md says how to run, read and extend histories. The files, in reading order:
 //
 //   - words_test.go parses a line. play_test.go plays it, and then lets the clusters come to rest.
 //   - events_test.go has the events, and others_test.go those that repeat themselves.
