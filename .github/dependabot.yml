@@ -1,4 +1,4 @@
-# Some updates need a second edit; see docs/development/ci.md#update-a-dependency.
+# Some updates need a second edit; see docs/development/releases.md#update-a-dependency.
 version: 2
 updates:
   - package-ecosystem: gomod

@@ -240,7 +240,7 @@ func TestStalePlanDoesNotReplaceTheNewInstance(t *testing.T) {
 	s.wantInService(zoneLetters...)
 }
 
-// The quorum gate alone is sufficient, whatever the order of the steps (docs/adr/quorum-protection.md).
+// The quorum gate alone is sufficient, whatever the order of the steps (docs/development/design.md#quorum).
 func TestStepsThatIgnoreTheOrderStillRollOneZoneAtATime(t *testing.T) {
 	for _, zones := range []string{"abc", "acb", "bac", "bca", "cab", "cba"} {
 		s := newScenario(t, "2")

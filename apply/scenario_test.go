@@ -344,7 +344,7 @@ func (s *scenario) CompleteHooks(_ context.Context, _ topology.Ref, live actual.
 	return nil
 }
 
-// write checks in every scenario that the rollback version is recorded before a group is pinned (docs/adr/launch-templates.md).
+// write checks in every scenario that the rollback version is recorded before a group is pinned (docs/development/design.md#launch-templates).
 func (s *scenario) write(ctx context.Context, a action.Action) error {
 	switch a := a.(type) {
 	case action.Snapshot:

@@ -34,12 +34,12 @@ var (
 		"deletion": {
 			validate:    validateClusterName,
 			valueDoc:    "the cluster's name",
-			description: "Deletes the cluster and every resource it owns ([deleting a cluster](#deleting-a-cluster))",
+			description: "Deletes the cluster and every resource it owns ([deleting a cluster](../how-to/change-a-cluster.md#delete-a-cluster))",
 		},
 		pausedAnnotation: {
 			validate:    validateNotBlank,
 			valueDoc:    "your reason for pausing; `false` does not pause",
-			description: "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))",
+			description: "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](../how-to/on-call.md#pause-one-cluster))",
 		},
 		"prune": {
 			validate:    validateBool,

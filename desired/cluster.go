@@ -158,8 +158,13 @@ func (c Cluster) Balancer() Balancer {
 }
 
 // Documents returns the manifests as input for kops, one JSON text per document, with the values that kops would read from the
-// files. docs/adr/manifest-parsing.md lists the edits. One is that spec.kubernetesVersion is replaced by
-// c.KubernetesVersion, which may be an intermediate version of an upgrade.
+// files. These are all the edits to a valid document:
+//
+//   - spec.kubernetesVersion is c.KubernetesVersion, which may be an intermediate version of an upgrade.
+//   - A missing spec.configBase is set, because kops runs without the real state store.
+//   - quorate.dev/ annotations, creationTimestamp and generation are removed, so that they do not change kops's output.
+//   - apiVersion: kops/v1alpha2 gets its full group, as in kops.
+//   - Unknown top-level fields, and those in the spec of an SSHCredential, are removed. kops ignores them.
 func (c Cluster) Documents() []string {
 	spec := maps.Clone(c.manifest.Raw)
 	if spec == nil {

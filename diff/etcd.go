@@ -11,7 +11,7 @@ import (
 const MinMembersToReplace = 3
 
 // A MemberReplacement gives the etcd members of one control-plane node new, empty volumes under the same names. The changes to
-// those volumes have the effect [Replace], and point to the same MemberReplacement. See docs/adr/etcd-membership.md.
+// those volumes have the effect [Replace], and point to the same MemberReplacement. See docs/development/design.md#members-of-etcd.
 type MemberReplacement struct {
 	// From is the group that runs the members now, in its actual state.
 	From topology.AutoScalingGroup

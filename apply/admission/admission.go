@@ -1,7 +1,7 @@
 // Package admission has the table that says which actions on a group wait for which blockers.
 //
 // Returning a node to service, rolling a group back and repairing the control plane wait for none, so they have no row. The quorum gate
-// and the permits are checked after the table, and do not rely on it. See docs/adr/group-status.md.
+// and the permits are checked after the table, and do not rely on it. See docs/development/design.md#halts-and-rollbacks.
 package admission
 
 import "github.com/quorate/quorate/internal/condition"

@@ -2,7 +2,12 @@
 //
 // It is for workers what apply/quorum is for the control plane. [Allow] asks only the present. It knows nothing of rollouts, and has
 // no exemption by a node's age or by the reason for its removal. A [Gate] calls it for each permit. The status, the pace and the halts
-// may all be wrong, and service must survive that. See docs/adr/node-removal.md.
+// may all be wrong, and service must survive that. See docs/development/design.md#node-removal.
+//
+// A load balancer is owed the most healthy targets that it has had since the work began, and no more than the nodes that are
+// wanted now. A surge does not raise that, nor does the successor of a renamed group. Where targets follow pods, it is no more
+// than the nodes that those pods can make healthy. Groups that have never had a healthy target are counted on only if all others
+// are deleted. A target that fails in another group holds up a rollout, if both groups share the load balancer.
 package availability
 
 import (

@@ -9,7 +9,19 @@
 // Only a commit to the group, a confirmation or a day at rest resets a limit.
 //
 // A reconcile calls [Record.Observe] and [Record.Enforce] before its operations, and [Record.Conclude] after them. The operations
-// see only the resulting [input.Limits]. The package does no I/O. See docs/adr/backstops.md.
+// see only the resulting [input.Limits]. The package does no I/O. See docs/development/design.md#backstops.
+//
+// A launch template version never changes, so one read of it is proof. Any other value is written twice, because a user may have
+// undone the first write, and then gets the five minutes that AWS's reads may lag. A stopped step is skipped and not dropped, so
+// that whatever cannot be undone keeps waiting for it. A time limit belongs to a group and the content of its template, until a
+// node of it has worked. The same reason for a replacement gets two rounds, because a user who marks a new node cannot be told
+// from a loop until it happens again.
+//
+// The counts have no copy: without them an attempt is halted. The tag quorate.dev/limits shows that there are some. It exists
+// only during a round or a stop, because kops would show it as a change.
+//
+// Two limits elsewhere count something else: drift that returns after a correction, and repairs whose replacements fail too.
+// Drift that is corrected in place counts once in a rollout, because controllers react to each new node.
 package backstop
 
 import (

@@ -2,7 +2,12 @@
 //
 // AWS's reads are eventually consistent, so a plan can ask for a resource that already exists. The applier therefore records
 // every creation in a [Log] in the state store, and the planner removes the entry with [Log.Prune] once AWS shows the resource.
-// See docs/adr/eventual-consistency.md. The package does no I/O.
+// See docs/development/design.md#eventual-consistency. The package does no I/O.
+//
+// The log is part of identity.json, which every reconcile reads anyway. An entry gets its ID after the request. One without an ID
+// has an unknown outcome, and expires sooner once other entries have shown how far reads lag. If the log cannot be written,
+// nothing is created of which AWS would create a second. Updates and deletions are not logged: a stale read repeats them, within
+// a backstop.
 package creation
 
 import (

@@ -10,5 +10,5 @@
 // permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are disruptive.
 // It also identifies those that cannot be undone.
 //
-// docs/adr/disruption-permits.md gives the reasons.
+// docs/development/design.md#permits gives the reasons.
 package disruption

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// The step of a node's first volume gives all its members new, empty volumes (docs/adr/etcd-membership.md):
+// The step of a node's first volume gives all its members new, empty volumes (docs/development/design.md#members-of-etcd):
 //
 //  1. [AdmitReplacement]. The node is then taken out of service, once etcd keeps its quorum without it.
 //  2. [StopGroup] and [TerminateMembers].
@@ -24,6 +24,15 @@ import (
 //  4. [AddMembers].
 //
 // After a crash before stage 3, the next plan has the same step. After stage 3, it has the remaining creations and changes.
+//
+// Since v3.0.20260531, etcd-manager removes a member that has been unhealthy for a minute if a peer of the same name has an empty
+// volume, and then adds that peer. It needs three or more members on one version of etcd, a healthy majority, and exactly one
+// such peer.
+//
+// Replacements come before rollouts, because a dead node keeps the gate closed for all others. A group that stays launches from
+// its current template, and gets a new one afterwards, with its own rollback. That a new member has yet to join is read from AWS,
+// because a stored member list could be outdated and hide a loss of quorum. Encryption is never removed: in an account that
+// encrypts by default, that would never end.
 
 const (
 	gib = 1 << 30

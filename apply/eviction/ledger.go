@@ -2,6 +2,10 @@
 // drains answer for, and how many more may leave now. Rollouts, rollbacks, scale-downs and the cluster's health all read it.
 //
 // The package does no I/O. See docs/how-to/protect-workloads.md.
+//
+// An entry has two times and no pod names. Both are taken from the newest pod, so no clocks are compared. A pod that an
+// autoscaler or a deployment creates during a drain therefore counts as a successor, and without the ledger every failing pod
+// does.
 package eviction
 
 import (

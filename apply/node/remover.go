@@ -9,6 +9,11 @@
 //
 // A [ControlPlane] takes one control-plane node out, in the actions that [Replacement.Next] chooses, behind the quorum gate.
 // An operation that must skip the drain uses [Remover.WithoutDrain].
+//
+// Pods are evicted before a node has left the load balancers of Services: with externalTrafficPolicy: Local, waiting would keep a
+// Service's only pod on a node that gets no traffic. An empty node that has to wait is detached, so that its successor launches
+// in the same zone. A node with pods may have to return, so its group is raised instead. A surplus node is terminated only after
+// its pods run elsewhere; a rollout cannot wait like that, because a pod may need the node's successor.
 package node
 
 import (

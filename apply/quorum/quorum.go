@@ -5,6 +5,14 @@
 //
 // [CheckRemoval] applies the rules to a control-plane node. A [Gate] asks it with a fresh observation, and issues the permits.
 // Everything but the Gate is pure.
+//
+// During a patch release of etcd, versions differ until the last node is replaced. Ignoring that would be unsafe: etcd-manager
+// restarts each member to record the version, and no probe shows whether it has. But only the etcd-manager with the lowest name
+// does so, and only if it has the release, so its node goes last. If it is replaced earlier, the gate waits as for a minor
+// version.
+//
+// Without quorum the rules allow nothing. A remedy then offers a termination as a last resort, but not of a node that is better
+// off than most, or that a booting node may need.
 package quorum
 
 import (

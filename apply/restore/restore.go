@@ -6,7 +6,23 @@
 // [Next] then advances the newest [Restore] of the [Log]. Nothing is validated, repaired or drained meanwhile, because there is no
 // Kubernetes API. A pause does not stop a restore that has started: the cluster works again only when it ends.
 //
-// docs/adr/etcd-restore.md explains the design.
+// docs/development/design.md#restores explains the design.
+//
+// The order of a restore follows from how etcd-manager behaves:
+//
+//   - It reads commands when it becomes leader, and while etcd has no quorum. On a healthy cluster, a command lies there until
+//     the next control-plane node is replaced. So the control plane starts only after the next phase is on record, and that phase
+//     writes none.
+//   - It starts as soon as a majority of the managers is up, and adds a later member only if its volume is empty. So every member
+//     gets an empty volume. The first gets it before the others, so that its manager leads from the start; if its zone is down,
+//     the others go ahead after four minutes.
+//   - Only the leader that executes a command drops it from its cache. An earlier leader executes it when it next leads the same
+//     peers, which is why [Membership.Fence] has such nodes replaced.
+//   - It copies keys without their leases, so the entries of old API servers never expire.
+//
+// quorate restore queues its record without the lease, because a service that waits for a dead cluster holds it. A queued record
+// expires after 15 minutes, and a conditional write decides between beginning and canceling. A refusal that time could lift, such
+// as that of a time in the future, is recorded and final.
 package restore
 
 import (

@@ -4,7 +4,22 @@
 //   - [Advance] compares nodes, pods and checks with the cluster before the rollout. Its state between reconciles is a [Record].
 //   - decideHalt, in halt.go, halts a group. rollback.go then takes it back to its last launch template that worked.
 //
-// See docs/how-to/protect-workloads.md and docs/adr/halts-and-rollbacks.md.
+// See docs/how-to/protect-workloads.md and docs/development/design.md#halts-and-rollbacks.
+//
+// A fix is a difference between the manifests then and now. The digest of the desired template cannot show it, because AWS
+// decides whether that has the etcd setup, and how it names its image. So a halt has two digests, and both must change: one of
+// the manifests' text, and one of what they ask of a new instance. An addon of the rollout can stand in for the second. If a key
+// or an address in the user data changes during a halt, or a release asks for another template, the next commit ends the halt,
+// unless it changes only cloud tags or the sizes of workers. If a cloud tag is what AWS refuses, correcting it needs a
+// confirmation or a revert.
+//
+// The halt and the rollback point are two tags, because together they exceed 256 characters. The mixed instances policy and the
+// subnets of a rollback are archived beside the boot files. A refusal is recognized by its error code; a denial is none, because
+// a group launches with its own role. A fix or a retry restarts the rollout's patience, but not the clock of a workload's damage.
+//
+// A file that several groups read at boot cannot wait for their turns. Before a commit overwrites one, each running reader gets
+// the tag quorate.dev/booted-with, and its group a template version whose description has a hash of the files. No other version
+// has that hash, so an adoption replaces nothing, and a revert spares the nodes that were not reached.
 package rollout
 
 import (

@@ -187,7 +187,7 @@ func keepLastOfEachKey(fields []field) []field {
 }
 
 // kops reads YAML 1.1, in which on is a boolean and 0644 is 420. Its parser reports no positions, so another one reads the
-// structure of a document, and this file asks kops's parser what each scalar means. See docs/adr/manifest-parsing.md.
+// structure of a document, and this file asks kops's parser what each scalar means. See docs/development/design.md#manifests.
 
 // mayBeTyped matches every unquoted scalar that could be null, a boolean or a number, and some strings.
 var mayBeTyped = regexp.MustCompile(`^(?i:|~|[ynotf][a-z]{0,4}|[0-9]|[-+.0-9][-+.\w]+)$`)

@@ -5,4 +5,12 @@
 // sandbox: `kops create -f` validates and normalizes the manifests (create.go), and `kops update cluster --target=terraform`
 // produces the output (update.go). kops sees neither AWS nor credentials: a proxy answers its calls from the request (proxy.go).
 // The output is cached, so an unchanged cluster starts no process, and can be handed to other replicas (cache.go).
+//
+// Keysets have their real certificates and a placeholder key. The secret encryptionconfig and the S3_* credentials are
+// placeholders too, and are replaced afterwards with the checksums of the files that contain them. With compressUserData and
+// encryptionConfig together, the user data is compressed again. The bytes equal kops's only if both programs were built with the
+// same gzip encoder; otherwise the first plan replaces the control plane, after a confirmation.
+//
+// The output is cached by the binary's digest and by what kops was shown, without generations, creation times and AMI IDs, which
+// change while a commit is applied. kops reports only its first error, so the groups are validated one by one after a failure.
 package rendering

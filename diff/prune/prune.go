@@ -1,5 +1,9 @@
 // Package prune decides what becomes of the resources that have left the manifests: a plan deletes them, refuses to, or lists them
 // as kept. Start with [PlanDeletions].
+//
+// A resource that leaves kops's output may still be in use: egress: External drops route tables that the subnets go on using. So
+// inuse.go cancels each deletion that it can reach from what stays. Users that Quorate does not read protect nothing: for an
+// instance profile, those are instances in other regions, and others' launch templates.
 package prune
 
 import (

@@ -1,5 +1,11 @@
 // Package revision tells the changes of a launch template that need a new instance from those of its tags and node labels, which
 // running instances get in place. Start with [DiffersOnlyInLabels]. [Boot] and [Launch] are digests that ignore tags and labels.
+//
+// Before an instance's first write, quorate.dev/relabeled lists the new version as pending, so that a commit which interrupts the
+// change knows each key to remove. An instance's own tags could not tell a key that the manifests have lost from one that another
+// tool has set. Tags come before labels, or kops-controller would restore a removed label. Where [FindRebootLoss] finds
+// something, the labels are part of the boot revision, or a third commit in a day would reach the limit on replacements. Cilium's
+// addon is updated without needsRollingUpdate if only its tags change, because it would mark every node as a user does.
 package revision
 
 import (

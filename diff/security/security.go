@@ -1,6 +1,10 @@
 // Package security finds the edits of a cluster's manifests that a reviewer must see because they can widen access. Start with
 // [Classify] and the table in rules.go. A field that has no rule there is reported too, as unclassified. exposure.go judges security
 // group rules in AWS instead of manifests.
+//
+// Where the direction of an edit can be decided, narrowing is harmless. Text that is not plain is a finding and not an error,
+// because kops accepts it. Comparing kops's output instead would miss the flags that nodeup builds on the node.
+// TestPlainValuesStayInPlace does not run nodeup, so it allows no space, quote or $ in what nodeup reads.
 package security
 
 import (

@@ -8,7 +8,30 @@ import (
 )
 
 // answers lists the questions that have one answer. Only the named files may use the name from which that answer is worked out.
-// docs/adr/group-status.md has the reasons.
+// docs/development/design.md#halts-and-rollbacks has the reasons. These are the questions, whom to ask, and the questions that only seem the same:
+//
+//   - Is it the same change? revision.Boot and addons.Revisions, which leave out tags and labels. A scale-down also depends on
+//     sizes and labels. Repairs and promotion go by all manifests, because the cause of a broken node is unknown.
+//   - May this commit be the fix for a halt? rollout.HasFix. Before a halt, input.Cluster.HasNewerTemplate asks whether the plan
+//     replaces what the group launches. That may also correct drift.
+//   - Is it a revert? input.Cluster.IsRevert, for a group's attempt. A revert may pass a window, or reach a group that has
+//     finished, so those compare with the whole change.
+//   - Is the group rolling? groupstatus.Marks.IsRolling, which is false during a halt. input.Cluster.HasUnfinishedRollout asks
+//     whether it may still need its rollback point. A hold is in the manifests, and not in the marks.
+//   - Is the group halted? groupstatus.Marks.IsHalted. input.Cluster.HaltOf says what steps wait for, which may also be a lost
+//     record. apply.Report.Halts adds the regressions and removals that stop the cluster.
+//   - Has the template proved itself? groupstatus.BootCanary: it has produced a node. rollout.CanaryStatus: evicted pods run
+//     there, and the bake is over. pace needs a new node that works now.
+//   - Does the node work? groupstatus.Machine.Readiness. The worker gate reads the nodes afresh, because it must hold if this
+//     answer is wrong.
+//   - Has it failed? groupstatus.Machine.HasFailed. assessSubject asks whether a new node has passed the rollout's validation in
+//     time. A repair asks whether an instance has joined, or has attached its etcd volumes.
+//   - Will it be replaced? input.Cluster.Dispositions. A rollback works without a plan, from listWorkersToRollBack.
+//   - Have evicted pods recovered? eviction.Ledger.
+//   - Is the group short? rollout.ListShortGroups, for instances. A rollout must restore the validated nodes that it took. A
+//     scale-down needs only the groups that accept its pods.
+//   - May it act? admission.Blockers.Admit. diff.Plan.Growth is what needs no approval; rollout.AddCapacity is what needs no
+//     turn.
 var answers = []struct {
 	question, ask string
 	name          string

@@ -108,7 +108,7 @@ func TestNodeRemovalElsewhereIsDetected(t *testing.T) {
 	}
 }
 
-// retiredNames are the declarations that the worker gate has replaced, by package. A field is TYPE.FIELD. docs/adr/node-removal.md has
+// retiredNames are the declarations that the worker gate has replaced, by package. A field is TYPE.FIELD. docs/development/design.md#node-removal has
 // the reasons.
 var retiredNames = map[string][]string{
 	"apply/node":           {"removal", "Roll"},

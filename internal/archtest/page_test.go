@@ -26,6 +26,9 @@ const (
 // summaryPattern is the required form of the first sentence of a package comment.
 var summaryPattern = regexp.MustCompile(`^(Package|Command) [\w-]+ .+[.?]$`)
 
+// summaryStart matches the words with which that sentence names its package.
+var summaryStart = regexp.MustCompile(`^(Package|Command) [\w-]+ `)
+
 // packageSummaries returns the first sentence of each package comment, by package path.
 func packageSummaries(t *testing.T) map[string]string {
 	t.Helper()
@@ -79,13 +82,16 @@ func renderPackageOverview(graph componentGraph, summaries map[string]string) st
 			fmt.Fprintf(b, "  %s --> %s\n", component, dependency)
 		}
 	}
-	b.WriteString("```\n\n| package | purpose |\n| --- | --- |\n")
+	b.WriteString("```\n\n| package | purpose | packages below it |\n| --- | --- | --- |\n")
 	for _, component := range components {
+		var below []string
 		for _, pkg := range slices.Sorted(maps.Keys(summaries)) {
-			if componentOf(pkg) == component {
-				fmt.Fprintf(b, "| `%s` | %s |\n", pkg, summaries[pkg])
+			if componentOf(pkg) == component && pkg != component {
+				below = append(below, "`"+strings.TrimPrefix(pkg, component+"/")+"`")
 			}
 		}
+		purpose := summaryStart.ReplaceAllString(summaries[component], "")
+		fmt.Fprintf(b, "| `%s` | %s | %s |\n", component, purpose, strings.Join(below, ", "))
 	}
 	b.WriteString("\n")
 	return b.String()

@@ -35,20 +35,12 @@ func TestEveryPageIsInAnIndex(t *testing.T) {
 			t.Errorf("docs/index.md has no link to %s", name)
 		}
 	}
-	decisions := readDocsFile(t, "adr/index.md")
-	for _, name := range globDocs(t, "adr/*.md") {
-		if name != "adr/index.md" && !strings.Contains(decisions, "]("+strings.TrimPrefix(name, "adr/")+")") {
-			t.Errorf("docs/adr/index.md has no link to %s", name)
-		}
-	}
 }
 
-// listSitePages returns the sorted paths of the pages in the site's navigation, which leaves out the decision records.
+// listSitePages returns the sorted paths of the pages in the site's navigation.
 func listSitePages(t *testing.T) []string {
 	t.Helper()
-	return slices.DeleteFunc(globDocs(t, "*/*.md"), func(name string) bool {
-		return strings.HasPrefix(name, "adr/")
-	})
+	return globDocs(t, "*/*.md")
 }
 
 func globDocs(t *testing.T, pattern string) []string {

@@ -2,7 +2,7 @@
 //
 // An ID is a hash of the cluster, the action and the facts of the situation. Quorate prints it, and a user supplies it in
 // quorate.dev/confirm or --confirm. Once a fact has changed or is no longer known, the ID matches nothing. An ID is not a
-// secret, and does not replace an approval. Start with [Scope.Request]. docs/adr/confirmations.md has the design.
+// secret, and does not replace an approval. Start with [Scope.Request]. docs/development/design.md#confirmations has the design.
 package confirm
 
 import (

@@ -1,7 +1,11 @@
 // Package etcdbackup lists etcd-manager's backups, and verifies that a backup can be restored.
 //
 // Start with [Open]. A backup holds every Secret of its cluster, so [Store.List] reads no object, and [Store.Verify] returns
-// only numbers and hashes. docs/adr/backup-verification.md has the design.
+// only numbers and hashes. docs/development/design.md#restores has the design.
+//
+// The child process uses the libraries of etcdutl, which are newer than the cluster's etcd, and never starts a member. It alone
+// may map files read-only, which bbolt needs, and its standard error is dropped. The parent decompresses and checks the
+// checksums. A result belongs to the ETags of the backup's objects.
 package etcdbackup
 
 import (

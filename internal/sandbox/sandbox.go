@@ -2,9 +2,22 @@
 //
 // The program can use its working directory and its proxy, and nothing else. That needs no privilege and no namespace:
 // Landlock restricts files, seccomp restricts system calls, and rlimits restrict memory and CPU time.
-// docs/adr/kops-sandbox.md has the design.
+// docs/development/design.md#the-sandbox has the design.
 //
 // Where the kernel cannot do this, [Check] says why, and [Run] applies only the limits on wall time and output.
+//
+// Go cannot run code between fork and exec, so the program starts itself as a launcher. Libraries for Landlock and seccomp
+// restrict all threads of a running process, which a launcher does not need, and libseccomp needs cgo.
+//
+//   - Only the Landlock rights of Linux 5.13 are needed. The seccomp allow-list covers signals, ptrace, chmod, truncation,
+//     io_uring and sockets. Any other system call gets ENOSYS, so the list must grow with kops. Starting a process stops the
+//     program.
+//   - Landlock filters TCP by port only, and only since Linux 6.7. So seccomp sends socket to the parent, and connect never
+//     reaches the kernel. A runtime that uses seccomp notification itself cannot enforce the sandbox.
+//   - The parent counts write, file creation and clone, because no rlimit bounds a directory, and RLIMIT_NPROC counts by user and
+//     exempts root. It decides from registers only, which the program cannot change after the check.
+//   - RLIMIT_DATA misses shared mappings, which are refused, and notices one mapping too late. A hostile program can exceed the
+//     limit by the largest mapping, which is a quarter of it.
 package sandbox
 
 import (

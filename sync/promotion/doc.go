@@ -10,4 +10,12 @@
 //
 // Only the rules at the head apply. Approvals are not checked here: what is merged is authorised, and sync/review reports them
 // before the merge.
+//
+// An admission ends with another change for its cluster, and does not count if an earlier environment has failed since. A slot
+// ends when the cluster has finished its current node, and either waits for another cluster, or has no admitted change and is not
+// paused. Both end when the rollout is validated. A cluster without a record may be at work or unhealthy, so the others wait for
+// its next reconcile.
+//
+// Admissions go by UnsizedDigest, which leaves out the sizes of worker groups. Soaks, overrides and limits go by SpecDigest,
+// which leaves out quorate.dev/paused and quorate.dev/confirm. Digest says whether anything was edited.
 package promotion

@@ -7,4 +7,10 @@
 //
 // A pull request is untrusted input. None of its content is executed, no address in it is contacted, and its text is always
 // escaped. The caller supplies the planner, which is read-only.
+//
+// An approval counts for subjects: each risk of each cluster, each deleted resource, each security finding, and a change of the
+// rules. A push with the same digest of edits keeps them, and any other digest ends all approvals. The reviewers who counted are
+// kept for the last 200 pull requests, for the audit log. Each commit of the base is merged with each pull request again, because
+// comparing the two bases would miss a new common ancestor. A field that cannot be decoded counts as absent, except in a review,
+// which may have withdrawn an approval.
 package review

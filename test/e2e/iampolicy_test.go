@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// permissionsPage contains the output of quorate iam-policy, between marker comments.
-const permissionsPage = "../../docs/reference/iam-permissions.md"
+// goldenPolicies is the output of quorate iam-policy --apply, so that a review shows each change of a permission.
+const goldenPolicies = "testdata/iam-policy.golden"
 
 func runIAMPolicy(t *testing.T, use string) string {
 	t.Helper()
@@ -21,33 +21,22 @@ func runIAMPolicy(t *testing.T, use string) string {
 	return string(out)
 }
 
-func TestIAMPermissionsPageMatchesCommandOutput(t *testing.T) {
+func TestIAMPoliciesMatchTheGoldenFile(t *testing.T) {
 	t.Setenv("PATH", installPrograms(t, nil))
-	old, err := os.ReadFile(permissionsPage)
+	printed := runIAMPolicy(t, "--apply")
+	if !strings.HasPrefix(printed, runIAMPolicy(t, "--plan")) {
+		t.Fatal("the output of --apply does not begin with the output of --plan")
+	}
+	if *update {
+		if err := os.WriteFile(goldenPolicies, []byte(printed), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(goldenPolicies)
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := runIAMPolicy(t, "--plan")
-	more, begins := strings.CutPrefix(runIAMPolicy(t, "--apply"), plan)
-	if !begins {
-		t.Fatal("the output of --apply does not begin with the output of --plan")
-	}
-	page := string(old)
-	for name, text := range map[string]string{"plan": plan, "apply": more} {
-		head, rest, opened := strings.Cut(page, "<!-- "+name+" -->\n")
-		_, tail, closed := strings.Cut(rest, "<!-- end -->\n")
-		if !opened || !closed {
-			t.Fatalf("%s has no marker comments for %s", permissionsPage, name)
-		}
-		page = head + "<!-- " + name + " -->\n```json\n" + text + "```\n<!-- end -->\n" + tail
-	}
-	if *update {
-		if err := os.WriteFile(permissionsPage, []byte(page), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	if d := cmp.Diff(string(old), page); d != "" {
-		t.Errorf("(-page +printed); regenerate the page with make golden, and review the diff:\n%s", d)
+	if d := cmp.Diff(string(want), printed); d != "" {
+		t.Errorf("(-%s +printed); run make golden, and review the diff:\n%s", goldenPolicies, d)
 	}
 }

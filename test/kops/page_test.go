@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/diff"
 )
 
-const referenceDir = "../../docs/reference/"
+const effectsPage = "../../docs/reference/change-effects.md"
 
-// writesPage is docs/reference/aws-writes.md, and what the test has seen of its claims.
+// writesPage is aws-writes.md in this folder, and what the test has seen of its claims.
 type writesPage struct {
 	text string
 	// inEdits and inDeletions are the page's tables before and after the heading about deletions.
@@ -42,7 +42,7 @@ type allowances []*allowance
 var inlineCode = regexp.MustCompile("`([^`]+)`")
 
 func readWritesPage(t *testing.T) *writesPage {
-	text := string(must(os.ReadFile(referenceDir + "aws-writes.md")).of(t))
+	text := string(must(os.ReadFile("aws-writes.md")).of(t))
 	edits, deletions, _ := strings.Cut(text, "\n## Differences in the deletion of a cluster\n")
 	return &writesPage{
 		text:        text,
@@ -200,18 +200,17 @@ func listWriteOperations(t *testing.T) []string {
 	return slices.Sorted(maps.Keys(operations))
 }
 
-var updatableField = regexp.MustCompile("^\\| `(\\w+)[^|]*\\|[^|]*\\| (in-place|roll|replace) ")
+var (
+	updatableRow = regexp.MustCompile(`(?m)^\| ([a-z-]+) \| (.*) \| (in-place|roll|replace)\b`)
+	quotedName   = regexp.MustCompile("`(\\w+)`")
+)
 
-// listUpdatableFields reads the page that is generated from the rules of package diff.
+// listUpdatableFields reads the table that is generated from the rules of package diff.
 func listUpdatableFields(t *testing.T) []string {
 	fields := map[string]bool{}
-	kind := ""
-	for line := range strings.SplitSeq(string(must(os.ReadFile(referenceDir+"change-effects.md")).of(t)), "\n") {
-		if heading, isHeading := strings.CutPrefix(line, "## "); isHeading {
-			kind = heading
-		}
-		if m := updatableField.FindStringSubmatch(line); m != nil {
-			fields[kind+" "+m[1]] = true
+	for _, row := range updatableRow.FindAllStringSubmatch(string(must(os.ReadFile(effectsPage)).of(t)), -1) {
+		for _, name := range quotedName.FindAllStringSubmatch(row[2], -1) {
+			fields[row[1]+" "+name[1]] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(fields))

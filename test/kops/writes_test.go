@@ -37,7 +37,7 @@ var (
 )
 
 // TestWritesMatchKops gives kops and Quorate the same edits, and then their reverts. Their requests and the resulting clusters may
-// differ only as docs/reference/aws-writes.md says, and Quorate must do what its first plan has promised.
+// differ only as aws-writes.md says, and Quorate must do what its first plan has promised.
 func TestWritesMatchKops(t *testing.T) {
 	page := readWritesPage(t)
 	selected := histories[:1]

@@ -82,7 +82,7 @@ func selectScenarios(t *testing.T) []scenario {
 	names := strings.Split(*only, ",")
 	selected := slices.DeleteFunc(slices.Clone(scenarios), func(s scenario) bool { return !slices.Contains(names, s.name) })
 	if len(selected) != len(names) {
-		t.Fatalf("one of the scenarios %q is unknown; docs/development/testing.md lists them", names)
+		t.Fatalf("one of the scenarios %q is unknown; README.md lists them", names)
 	}
 	return selected
 }

@@ -9,6 +9,11 @@
 //   - [Repo.Units] finds the manifests of a commit (walk.go), and groups them into clusters (units.go).
 //   - A [PullMirror] fetches pull requests (pull.go), and merges them (merge.go).
 //   - [Repo.EditNote] writes Git notes (notes.go).
+//
+// Packs are indexed with go-git's scanner, because its parser loads every file of the history into memory and cannot be canceled.
+// Files are classified before they are counted, and the result is cached by hash, so a Git bomb costs no more than its objects.
+// Objects that a force push has dropped stay in the mirror until the cache is deleted. In a trial merge, a file that is added to
+// a folder which the other side has renamed stays where it was added, as in Git without merge.directoryRenames=true.
 package gitrepo
 
 import (

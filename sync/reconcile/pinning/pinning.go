@@ -1,7 +1,13 @@
 // Package pinning decides which AMI each instance group launches.
 //
 // Each group is pinned to one AMI, so that it does not roll whenever its image name resolves to a newer one. Start with [Decide].
-// docs/adr/image-pinning.md explains the design.
+// docs/development/design.md#image-pins explains the design.
+//
+// A pin has the AMI, and the name and refresh-image texts that it was resolved for. A group without one adopts the AMI of its
+// launch template, if the manifest in the state store has the same name as Git. So if the pins are lost, only a refresh-image
+// annotation resolves its name once more. A group that is new to a name gets the AMI of the other groups with that name, so that
+// adding or renaming a group tests nothing new. A group that follows its image is planned with the newer AMI and, if the rules
+// would not let that proceed, again with the pin.
 package pinning
 
 import (

@@ -16,7 +16,7 @@ import (
 
 // reviewFirstPlan explains the plan for a cluster that exists in AWS but that Quorate has never applied. It asks for a user's
 // confirmation if the plan is disruptive, meaning that it does more than add things. It returns nil for any other cluster, and
-// for a deletion, whose annotation already is a confirmation. See docs/adr/confirmations.md.
+// for a deletion, whose annotation already is a confirmation. See docs/development/design.md#confirmations.
 func reviewFirstPlan(planned Planned) *render.FirstPlan {
 	if !planned.Compared || planned.wasApplied() {
 		return nil
