@@ -130,8 +130,8 @@ func collectSharedFlags(commands []*cobra.Command) *cobra.Command {
 	return shared
 }
 
-// renderCommand returns the section of a command, which only names the flags that it shares.
-func renderCommand(c, shared *cobra.Command) string {
+// formatCommandSection returns the section of a command, which only names the flags that it shares.
+func formatCommandSection(c, shared *cobra.Command) string {
 	own := &cobra.Command{}
 	var names []string
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
@@ -167,7 +167,7 @@ func TestCommandsPageMatchesHelp(t *testing.T) {
 			fmt.Fprintf(&page, "\n## %s\n\n%s. This runs the program `%s`.\n\n```text\n%s```\n", c.CommandPath(), c.Short, simProgram, own)
 			continue
 		}
-		page.WriteString(renderCommand(c, shared))
+		page.WriteString(formatCommandSection(c, shared))
 	}
 	fmt.Fprintf(&page, "\n## Shared flags\n\nAll commands take these flags:\n\n```text\n%s```\n\n"+
 		"A command takes those of the following flags that its section names:\n\n```text\n%s```\n",
