@@ -58,7 +58,12 @@ var (
 
 func render(t *testing.T, values ...string) []unstructured.Unstructured {
 	t.Helper()
-	text, err := runHelm(t, append([]string{"template", "ops", "quorate", "--namespace", "quorate"}, values...)...)
+	return renderRelease(t, "ops", values...)
+}
+
+func renderRelease(t *testing.T, release string, values ...string) []unstructured.Unstructured {
+	t.Helper()
+	text, err := runHelm(t, append([]string{"template", release, "quorate", "--namespace", "quorate"}, values...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -438,7 +443,7 @@ func install(t *testing.T, control *kubetest.ControlPlane, name string, objects 
 func awaitPods(t *testing.T, control *kubetest.ControlPlane, namespace string, want int) {
 	t.Helper()
 	control.Await(t, fmt.Sprintf("namespace %s has %d pods", namespace, want), func(ctx context.Context) (bool, error) {
-		pods, err := control.Client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/instance=ops"})
+		pods, err := control.Client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=quorate"})
 		return err == nil && len(pods.Items) == want, err
 	})
 }
@@ -462,7 +467,7 @@ func TestKubectlCommandsOfTheOnCallPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects := render(t, minimalValues...)
+	objects := renderRelease(t, "quorate", minimalValues...) // the release that the manual installs
 	control := kubetest.Start(t)
 	install(t, control, "quorate", objects)
 
@@ -470,7 +475,7 @@ func TestKubectlCommandsOfTheOnCallPage(t *testing.T) {
 	commands := regexp.MustCompile(`(?m)^ *kubectl .+$`).FindAllString(string(page), -1)
 	// The first command stops the service, and later ones read its pods.
 	for _, command := range slices.Backward(commands) {
-		cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(command, "NAMESPACE", "quorate"))
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
 		cmd.Env = append(os.Environ(), "PATH="+programs+":"+os.Getenv("PATH"), "HOME="+t.TempDir(), "KUBECONFIG="+control.Kubeconfig(t))
 		if output, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", command, err, output)

@@ -180,10 +180,10 @@ create_role >/dev/null 2>&1
 create_token first >token
 
 step "Following the tutorial"
-follow tutorials/hand-over-a-cluster.md 'make image|kubectl create namespace|kubectl --namespace quorate create secret'
+follow how-to/adopt-a-cluster.md 'make image|kubectl create namespace|kubectl --namespace quorate create secret'
 kubectl label namespace quorate pod-security.kubernetes.io/enforce=restricted
 k create configmap private-ca --from-file "$NODE_DIR/pki/ca.crt"
-follow tutorials/hand-over-a-cluster.md 'helm install' >/dev/null || fail "the pods are not ready"
+follow how-to/adopt-a-cluster.md 'helm install' >/dev/null || fail "the pods are not ready"
 enforce_network_policy
 await_applied
 

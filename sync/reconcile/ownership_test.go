@@ -26,7 +26,7 @@ import (
 
 var days = flag.Uint64("days", 1, "how many days TestADayOfAutoscalers… simulates")
 
-// ownershipRow is a row of the table in docs/how-to/share-a-cluster.md.
+// ownershipRow is a row of the table in testdata/ownership.md.
 type ownershipRow struct {
 	activity string
 	// similarDrift names the [driftCases] that are most similar to the activity, but do count as drift.
@@ -35,7 +35,7 @@ type ownershipRow struct {
 
 func readOwnershipTable(t *testing.T) []ownershipRow {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/how-to/share-a-cluster.md")
+	page, err := os.ReadFile("testdata/ownership.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestOwnershipTableMatchesTheTestedActivities(t *testing.T) {
 	}
 	slices.Sort(rows)
 	if d := cmp.Diff(rows, slices.Sorted(maps.Keys(activities))); d != "" {
-		t.Errorf("activities (-docs/how-to/share-a-cluster.md +tested):\n%s", d)
+		t.Errorf("activities (-testdata/ownership.md +tested):\n%s", d)
 	}
 }
 

@@ -17,7 +17,6 @@ func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
 		"docs/reference/rules.md",
 		"docs/how-to/require-approvals.md",
 		"docs/how-to/set-maintenance-windows.md",
-		"docs/how-to/promote-between-environments.md",
 	} {
 		text := example.FindString(readText(t, filepath.Join(repositoryRoot, page)))
 		if text == "" {

@@ -1,9 +1,9 @@
 package e2e
 
 import (
-	"bytes"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -174,44 +174,68 @@ func pushCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(ts.Exec("git", append([]string{"-C", args[0], "push", "-q", "origin", "HEAD:main"}, args[2:]...)...))
 }
 
-// pageCommand is: page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]
+// pageCommand is: page FILE[:SECTION,…] [PROGRAM…]
 //
-// It runs the sh code blocks of pages in docs/ in one shell, in order, except the numbered STEP. Each command must succeed, but
-// quorate plan may exit 2. make only does a dry run, because the programs are already built. PROGRAM, if given, runs the shell.
-// The simulated region runs faster than it would for a reader.
+// It runs the sh code blocks of a page in docs/, or of some sections of it, in one shell, in order. Each command must succeed,
+// but quorate plan may exit 2. make only does a dry run, because the programs are already built. PROGRAM, if given, runs the
+// shell. The simulated region runs faster than it would for a reader.
 func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
-	requireUsage(ts, !neg && len(args) >= 1, "page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]")
+	requireUsage(ts, !neg && len(args) >= 1, "page FILE[:SECTION,…] [PROGRAM…]")
 	root, err := filepath.Abs("../..")
 	ts.Check(err)
 	ts.Setenv("REPOSITORY", root)
-	script := ts.ReadFile(filepath.Join(root, "test/e2e/testdata/reader.sh"))
-	for page := range strings.SplitSeq(args[0], ",") {
-		file, skipped, _ := strings.Cut(page, ":-")
-		script += readCommands(ts, filepath.Join(root, "docs", file), skipped)
+
+	text, err := readSections(args[0])
+	ts.Check(err)
+	if strings.Contains(text, "\n\n    ") {
+		ts.Fatalf("%s has an indented block, which would not be run: mark it as sh", args[0])
 	}
+	commands := joinShellBlocks(text)
+	if commands == "" {
+		ts.Fatalf("%s has no commands", args[0])
+	}
+
+	script := ts.ReadFile(filepath.Join(root, "test/e2e/testdata/reader.sh")) + commands
 	shell := append(args[1:], "bash", "-c", script)
 	ts.Check(ts.Exec(shell[0], shell[1:]...))
 }
 
+// readSections returns the text that FILE[:SECTION,…] selects in docs/. A SECTION is the title of a second-level heading, in
+// lower case and with hyphens. SECTION/-N leaves out its step "### N. …".
+func readSections(selector string) (string, error) {
+	file, names, hasSections := strings.Cut(selector, ":")
+	page, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", file))
+	if err != nil || !hasSections {
+		return string(page), err
+	}
+
+	sections := map[string]string{}
+	for section := range strings.SplitSeq(string(page), "\n## ") {
+		title, body, _ := strings.Cut(section, "\n")
+		sections[strings.ReplaceAll(strings.ToLower(title), " ", "-")] = body
+	}
+
+	var text strings.Builder
+	for name := range strings.SplitSeq(names, ",") {
+		name, skipped, hasSkip := strings.Cut(name, "/-")
+		body, exists := sections[name]
+		if !exists {
+			return "", fmt.Errorf("%s has no section %s", file, name)
+		}
+		for step := range strings.SplitSeq(body, "\n### ") {
+			if !hasSkip || !strings.HasPrefix(step, skipped+". ") {
+				text.WriteString(step + "\n")
+			}
+		}
+	}
+	return text.String(), nil
+}
+
 var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
 
-// readCommands returns the sh blocks of a page, without those below the heading "## SKIPPED. …".
-func readCommands(ts *testscript.TestScript, file, skipped string) (commands string) {
-	page, err := os.ReadFile(file)
-	ts.Check(err)
-	if bytes.Contains(page, []byte("\n\n    ")) {
-		ts.Fatalf("%s has an indented block, which would not be run: mark it as sh", file)
-	}
-	for section := range strings.SplitSeq(string(page), "\n## ") {
-		if skipped != "" && strings.HasPrefix(section, skipped+". ") {
-			continue
-		}
-		for _, block := range shellBlock.FindAllStringSubmatch(section, -1) {
-			commands += block[1]
-		}
-	}
-	if commands == "" {
-		ts.Fatalf("%s has no commands", file)
+func joinShellBlocks(text string) (commands string) {
+	for _, block := range shellBlock.FindAllStringSubmatch(text, -1) {
+		commands += block[1]
 	}
 	return commands
 }
@@ -220,16 +244,16 @@ func readCommands(ts *testscript.TestScript, file, skipped string) (commands str
 // names the clone.
 var runbookCommands = regexp.MustCompile("(?m)^```sh\n((?s:.*?))^```$|^\\$ (.+)$|^    ((?:quorate|kubectl) .+)$|`(quorate [^`]* clusters[^`]*)`")
 
-// runbookCommand is: runbook FILE [PLACEHOLDER VALUE]…
+// runbookCommand is: runbook FILE[:SECTION,…] [PLACEHOLDER VALUE]…
 //
 // It runs each distinct command of a page of docs/, in order, and each must succeed. kubectl and systemctl are not run: they
 // address the service's host, or pods that the simulated cluster does not have.
 func runbookCommand(ts *testscript.TestScript, neg bool, args []string) {
-	requireUsage(ts, !neg && len(args)%2 == 1, "runbook FILE [PLACEHOLDER VALUE]…")
-	page, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", args[0]))
+	requireUsage(ts, !neg && len(args)%2 == 1, "runbook FILE[:SECTION,…] [PLACEHOLDER VALUE]…")
+	page, err := readSections(args[0])
 	ts.Check(err)
 	var commands []string
-	for _, match := range runbookCommands.FindAllStringSubmatch(string(page), -1) {
+	for _, match := range runbookCommands.FindAllStringSubmatch(page, -1) {
 		command := strings.NewReplacer(args[1:]...).Replace(strings.Join(match[1:], ""))
 		if !slices.Contains(commands, command) {
 			commands = append(commands, command)

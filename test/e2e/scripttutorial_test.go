@@ -63,17 +63,14 @@ func deployStackMain() {
 }
 
 func TestTutorialsAreShort(t *testing.T) {
-	for page, limit := range map[string]int{"plan-your-cluster.md": 3, "hand-over-a-cluster.md": 12} {
-		text, err := os.ReadFile("../../docs/tutorials/" + page)
+	separators := regexp.MustCompile(`[^\\]\n|&&|[;|]|\$\(`)
+	for section, limit := range map[string]int{"plan-the-cluster": 3, "hand-the-cluster-over": 12} {
+		text, err := readSections("how-to/adopt-a-cluster.md:" + section)
 		if err != nil {
 			t.Fatal(err)
 		}
-		count := 0
-		for _, block := range shellBlock.FindAllStringSubmatch(string(text), -1) {
-			count += len(regexp.MustCompile(`[^\\]\n|&&|[;|]|\$\(`).FindAllString(block[1], -1))
-		}
-		if count == 0 || count > limit {
-			t.Errorf("%s has %d commands, want at most %d", page, count, limit)
+		if count := len(separators.FindAllString(joinShellBlocks(text), -1)); count == 0 || count > limit {
+			t.Errorf("%s has %d commands, want at most %d", section, count, limit)
 		}
 	}
 }
