@@ -57,7 +57,7 @@ var (
 			validate: validateConfirmations,
 			valueDoc: "IDs that a plan or a status prints, separated by commas: `drift-3fa2b81c90de`",
 			description: "Confirms one action once, such as a restore, the retry of a halted rollout or the correction of drift. " +
-				"An ID that matches nothing has no effect ([confirmations](../how-to/confirm-an-action.md))",
+				"An ID that matches nothing has no effect ([confirmations](../how-to/require-approvals.md#confirm-an-action))",
 		},
 
 		driftModes: {
@@ -78,7 +78,7 @@ var (
 			validate: validateLifecycleOverrides,
 			valueDoc: "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
 			description: "Marks resources that another team manages. Quorate only compares them, or ignores them " +
-				"([ownership](../how-to/share-a-cluster.md#leave-resources-to-another-team))",
+				"([ownership](../how-to/correct-drift.md#leave-resources-to-another-team))",
 			actsOnAWS: true,
 		},
 		removeUnmanaged: {
@@ -86,7 +86,7 @@ var (
 			valueDoc: "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
 			description: "Lists AWS resources that were added outside Git and that Quorate should remove. " +
 				"`exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none " +
-				"([ownership](../how-to/share-a-cluster.md#remove-something-that-is-unmanaged))",
+				"([ownership](../how-to/correct-drift.md#remove-something-that-is-unmanaged))",
 			actsOnAWS: true,
 		},
 
@@ -94,14 +94,14 @@ var (
 			validate: validateVerifyInterval,
 			valueDoc: "`true` (every six hours), `false` (default), or an interval of at least 15 minutes: `\"1h\"`",
 			description: "Has the service download the newest etcd backups, which hold all Secrets, " +
-				"and test that they can be restored ([backups](../how-to/verify-backups.md))",
+				"and test that they can be restored ([backups](../how-to/restore-etcd.md#verify-backups))",
 		},
 
 		shareAnnotation: {
 			validate: validateShares,
 			valueDoc: "a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
 			description: "Lets another cluster use something that belongs to this one " +
-				"([sharing](../how-to/share-a-cluster.md#share-something-between-clusters))",
+				"([sharing](../how-to/correct-drift.md#share-something-between-clusters))",
 		},
 
 		rollAt: {
@@ -130,7 +130,7 @@ var (
 			valueDoc: "a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
 			description: "Lists workloads, instances, addons and checks that may fail without stopping a rollout or holding the " +
 				"change back from later environments. Add `bake` to skip the wait after the first new node " +
-				"([health](../how-to/protect-workloads.md))",
+				"([health](../concepts/rolling-updates.md#health-checks))",
 		},
 		upgradeStepVersions: {
 			validate: validateUpgradeSteps,
@@ -157,7 +157,7 @@ var (
 		allowDowntime: {
 			validate: validateBool,
 			valueDoc: "`true`, `false` (default)",
-			description: "Lets Quorate take the API and etcd down, either to [stop the cluster](../how-to/scale-to-zero.md) or to " +
+			description: "Lets Quorate take the API and etcd down, either to [stop the cluster](../how-to/change-a-cluster.md#stop-a-cluster) or to " +
 				"replace its only control-plane node. It has no effect on rollouts with several control-plane nodes",
 		},
 		cloudOnly: {
@@ -169,14 +169,14 @@ var (
 		refreshImage: {
 			validate:    validateNotBlank,
 			valueDoc:    "any new text: `\"CVE-2026-1234\"`",
-			description: "Resolves the image name of every group to an AMI again, once ([images](../how-to/update-images.md))",
+			description: "Resolves the image name of every group to an AMI again, once ([images](../how-to/change-a-cluster.md#update-node-images))",
 			actsOnAWS:   true,
 		},
 		followImage: {
 			validate: validateBool,
 			valueDoc: "`true`, `false` (default)",
 			description: "Rolls out newer images without a commit. The maintenance windows in `quorate.yaml` still apply " +
-				"([images](../how-to/update-images.md))",
+				"([images](../how-to/change-a-cluster.md#update-node-images))",
 		},
 		kopsVersion: {
 			validate: validateKopsVersion,

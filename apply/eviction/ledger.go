@@ -1,7 +1,7 @@
 // Package eviction keeps the ledger of the workloads that drains have evicted: how many pods each must get back, which of its pods the
 // drains answer for, and how many more may leave now. Rollouts, rollbacks, scale-downs and the cluster's health all read it.
 //
-// The package does no I/O. See docs/how-to/protect-workloads.md.
+// The package does no I/O. See docs/concepts/rolling-updates.md#health-checks.
 //
 // An entry has two times and no pod names. Both are taken from the newest pod, so no clocks are compared. A pod that an
 // autoscaler or a deployment creates during a drain therefore counts as a successor, and without the ledger every failing pod

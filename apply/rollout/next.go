@@ -4,7 +4,7 @@
 //   - [Advance] compares nodes, pods and checks with the cluster before the rollout. Its state between reconciles is a [Record].
 //   - decideHalt, in halt.go, halts a group. rollback.go then takes it back to its last launch template that worked.
 //
-// See docs/how-to/protect-workloads.md and docs/development/design.md#halts-and-rollbacks.
+// See docs/concepts/rolling-updates.md#health-checks and docs/development/design.md#halts-and-rollbacks.
 //
 // A fix is a difference between the manifests then and now. The digest of the desired template cannot show it, because AWS
 // decides whether that has the etcd setup, and how it names its image. So a halt has two digests, and both must change: one of

@@ -14,7 +14,7 @@ repository:
   tag: "" # follow this tag instead of the branch
   commit: "" # a full 40-digit hash, instead of a branch or tag
   path: ""
-  shard: "" # this release's name, if several releases watch different paths; see docs/how-to/shard-a-repository.md
+  shard: "" # this release's name, if several releases watch different paths; see docs/how-to/deploy.md#shard-a-repository
 
 # The kops state store, such as s3://state.example.com. With it, a new pod finds its clusters and repairs nodes while Git is down.
 stateStore: ""
@@ -39,7 +39,7 @@ credentials:
     sshPassphrase: "" # passphrase of the ssh key, if it has one
     knownHosts: "" # host keys for ssh
     webhookSecret: "" # to verify webhook signatures
-    trustedKeys: "" # public keys, of which one must have signed the head; see docs/how-to/require-signed-commits.md
+    trustedKeys: "" # public keys, of which one must have signed the head; see docs/how-to/connect-a-git-host.md#require-signed-commits
 
 # Only plan, and change nothing. This runs one pod, and needs only a read-only role. See docs/how-to/deploy.md.
 planOnly: false
@@ -51,7 +51,7 @@ replicas: 2
 podDisruptionBudget:
   enabled: true
 
-# The pods never use their node's role. EKS Pod Identity needs none of these values. See docs/how-to/give-aws-credentials.md.
+# The pods never use their node's role. EKS Pod Identity needs none of these values. See docs/how-to/access-kubernetes.md#aws-credentials.
 aws:
   # IAM roles for service accounts (IRSA) on a cluster without the pod identity webhook, such as one of kops.
   webIdentity:
@@ -104,7 +104,7 @@ webhook:
 
 # An existing Secret whose file lists whom to notify of what, one receiver per line:
 #   slack https://hooks.slack.com/services/T000/B000/XXXX environments=prod kinds=problems
-# See docs/how-to/send-notifications.md.
+# See docs/how-to/use-the-web-ui.md#notifications.
 notifications:
   secret: ""
   key: notify

@@ -1,7 +1,7 @@
 // Package groupstatus keeps for each Auto Scaling group what a Kubernetes object has in its status: how far its attempt at a change
 // has come, and whether that has halted.
 //
-// [Advance] runs once in each reconcile, in every mode. The package imports no client. See docs/adr/group-status.md.
+// [Advance] runs once in each reconcile, in every mode. The package imports no client. See docs/development/design.md#halts-and-rollbacks.
 package groupstatus
 
 import (

@@ -8,7 +8,7 @@ type document struct {
 	Environments []environmentDocument `yaml:"environments" doc:"a manifest belongs to the first one whose paths match"`
 	AtOnce       int                   `yaml:"atOnce" doc:"how many clusters may change at once; no limit by default"`
 	QuorumAtOnce int                   `yaml:"quorumAtOnce" doc:"how many of these changes may affect a quorum"`
-	Adopt        []string              `yaml:"adopt" doc:"names of existing clusters that a pull request may [add and plan](../how-to/share-a-cluster.md#clusters-outside-the-repository)"`
+	Adopt        []string              `yaml:"adopt" doc:"names of existing clusters that a pull request may [add and plan](../how-to/correct-drift.md#clusters-outside-the-repository)"`
 	StateStore   string                `yaml:"stateStore" doc:"s3://BUCKET, for manifests without configBase"`
 }
 
@@ -25,7 +25,7 @@ type environmentDocument struct {
 	Destroy   string             `yaml:"destroy" doc:"the share of a cluster's resources that one change may remove, such as 10%"`
 	AtOnce    int                `yaml:"atOnce" doc:"how many of its clusters may change at once"`
 	Bake      string             `yaml:"bake" doc:"how long a cluster must stay healthy after its first node is replaced, such as 10m"`
-	Checks    []checkDocument    `yaml:"checks" doc:"alarms and queries that must be healthy: see [rollout health](../how-to/protect-workloads.md)"`
+	Checks    []checkDocument    `yaml:"checks" doc:"alarms and queries that must be healthy: see [rollout health](../concepts/rolling-updates.md#health-checks)"`
 }
 
 type checkDocument struct {

@@ -238,7 +238,7 @@ func (c *churner) crashBriefly() {
 }
 
 // crashForGood breaks a ready pod of an application with many replicas. That of a small one may use up its budget, or be the only one
-// on the new nodes. docs/reference/exceptions.md#workloads says that both stop a rollout.
+// on the new nodes. docs/concepts/rolling-updates.md#health-checks says that both stop a rollout.
 func (c *churner) crashForGood() {
 	// A successor that crashes seconds after its start cannot be told from one that does not run.
 	hasNotRun := func(pod corev1.Pod) bool {

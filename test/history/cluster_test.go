@@ -324,7 +324,7 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 		c.recordHalt(g)
 	}
 	if seen.Tags[topology.TagUnhealthy] != "" && before.Tags[topology.TagUnhealthy] == "" {
-		c.progressAt = time.Now() // a node's time to recover has begun; see docs/reference/exceptions.md#backstops
+		c.progressAt = time.Now() // a node's time to recover has begun; see docs/concepts/rolling-updates.md#backstops
 	}
 	if seen.Launches != before.Launches {
 		c.logf("%s switches %s to a new template (%s)", by, name, seen.Launches.Type)

@@ -502,7 +502,7 @@ func loseRecord(c *cluster, name string) {
 			continue
 		}
 
-		// The way back and the counts of writes are in this record only; see docs/reference/exceptions.md#lost-records.
+		// The way back and the counts of writes are in this record only; see docs/concepts/how-quorate-works.md#lost-records.
 		each.excuse(forgotten, "all")
 		for _, g := range each.groups {
 			clear(g.change.writes)

@@ -7,7 +7,7 @@ import (
 )
 
 // A ground is a kind of event after which some rules cannot be expected to hold for a group. Each has a row in
-// docs/reference/exceptions.md#during-a-fault.
+// docs/concepts/how-quorate-works.md#during-a-fault.
 type ground struct {
 	name string
 	// lasts reports whether the world still shows the event's effect on a group. It must not read Quorate's outputs, or Quorate could

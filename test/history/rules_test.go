@@ -18,7 +18,7 @@ const (
 const (
 	// reactionTime allows for a poll, and for the reconcile that was running.
 	reactionTime = 3 * time.Minute
-	// twoFailedJoins is how long the autoscaler takes to remove two instances; see docs/reference/exceptions.md#health-and-repairs.
+	// twoFailedJoins is how long the autoscaler takes to remove two instances; see docs/concepts/etcd-quorum.md#repairs.
 	twoFailedJoins = 2*provisionTime + scaleUpBackoff
 	// slack allows for a reconcile that starts a clock, one that finds it expired, and a notification.
 	slack = 6 * time.Minute

@@ -167,7 +167,7 @@ func isUndrained(c *cluster, removed *instance) string {
 	return fmt.Sprintf("Quorate terminated %s with a ready pod of the application", removed.name)
 }
 
-// tookLastPod excuses the nodes from before a confirmed restore, as docs/reference/exceptions.md#during-a-fault does.
+// tookLastPod excuses the nodes from before a confirmed restore, as docs/concepts/how-quorate-works.md#during-a-fault does.
 func tookLastPod(c *cluster, from *instance) string {
 	if len(c.kube.readyPods()) > 0 || c.predatesRestore(from) {
 		return ""
@@ -538,7 +538,7 @@ func staysOutOfService(c *cluster, g *group) string {
 }
 
 // outOfService names something of the group that could serve, and that Quorate keeps from it. A node whose own drain is
-// stuck may stay cordoned; see docs/reference/exceptions.md#backstops.
+// stuck may stay cordoned; see docs/concepts/rolling-updates.md#backstops.
 func (c *cluster) outOfService(g *group) string {
 	if len(g.Suspended) > 0 {
 		return fmt.Sprintf("%s has %v suspended", g.name, g.Suspended)
@@ -554,7 +554,7 @@ func (c *cluster) outOfService(g *group) string {
 			return i.name + " is cordoned"
 		case i.isDeregistered:
 			return i.name + " is deregistered"
-		case isHalted && i.Type == typeBadApp: // the taint keeps the application off; see docs/reference/exceptions.md#workloads
+		case isHalted && i.Type == typeBadApp: // the taint keeps the application off; see docs/concepts/rolling-updates.md#health-checks
 		case c.kube.tainted[i.ID] && !i.isCordoned && !c.predatesRestore(i):
 			return i.name + " is tainted"
 		}
