@@ -37,10 +37,13 @@ func TestEveryPageIsInAnIndex(t *testing.T) {
 	}
 }
 
-// listSitePages returns the sorted paths of the pages in the site's navigation.
+// listSitePages returns the sorted paths of the pages in the site's navigation. That leaves out those that only forward the
+// links of an earlier release.
 func listSitePages(t *testing.T) []string {
 	t.Helper()
-	return globDocs(t, "*/*.md")
+	return slices.DeleteFunc(globDocs(t, "*/*.md"), func(name string) bool {
+		return strings.Contains(readDocsFile(t, name), "\nThis page has moved to ")
+	})
 }
 
 func globDocs(t *testing.T, pattern string) []string {

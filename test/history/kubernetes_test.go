@@ -64,7 +64,7 @@ func newKubernetes(c *cluster) *kubernetes {
 	return k
 }
 
-// retireAgent stops the DaemonSet of the good project before a commit takes its label from a group, as change-tags-and-labels.md
+// retireAgent stops the DaemonSet of the good project before a commit takes its label from a group, as the manual
 // advises. Otherwise that commit would need a confirmation.
 func (k *kubernetes) retireAgent(before, after spec) {
 	for name, group := range before.Groups {
