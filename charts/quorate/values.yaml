@@ -1,4 +1,5 @@
 # values.schema.json validates these values. See docs/how-to/deploy.md.
+# The pages that these comments name are below https://github.com/quorate/quorate/blob/main/.
 
 image: # no image is published yet
   repository: ghcr.io/quorate/quorate
@@ -89,7 +90,7 @@ web:
     secret: "" # an existing Secret with the OIDC client secret under the key client-secret
     groupsClaim: groups
     viewers: [] # groups that may view the UI; "*" allows every signed-in user
-    operators: [] # groups that may also press Check now
+    operators: [] # groups that may also press Check now, Pause and Resume
 
 # The endpoint for the Git host's webhooks. It needs credentials.keys.webhookSecret, and may be exposed publicly.
 webhook:
