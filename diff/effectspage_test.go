@@ -98,14 +98,17 @@ func listManifestRows(t *testing.T, fields []manifestField, all []decision) (row
 	return rows
 }
 
-// listResourceRows returns one row for all fields of a kind that have the same effect and reason. It leaves out what is not
-// compared, and the usual deletion of a resource that has left the manifests.
+// listResourceRows returns one row for all fields of a kind that have the same effect and reason. It leaves out what holds
+// for all kinds: the name and the ownership are not compared, and a resource that has left the manifests is deleted.
 func listResourceRows(all []decision) (rows [][]string) {
 	merged := mergeChanges(all, func(a, b decision) bool { return a.effect == b.effect && a.reason == b.reason })
 	for _, kind := range topology.Kinds() {
 		for _, d := range merged {
-			if d.kind != kind || d.effect == notCompared || d.effect == diff.Delete.String() {
+			if d.kind != kind || d.field == "name" || d.field == "ownership" || d.effect == diff.Delete.String() {
 				continue
+			}
+			if d.effect == notCompared {
+				d.change, d.reason = anyChange, ""
 			}
 			field := d.change
 			if d.field != "" {
