@@ -64,6 +64,8 @@ type Facts struct {
 	// NewerTag is set if a newer release wrote one of the cluster's tags, so that nothing may be changed. Without
 	// [discovery.Scope.HealthOnly], that is an error instead.
 	NewerTag condition.Condition
+	// DamagedTag is set if one of Quorate's tags cannot be parsed. That fails the same observations, but allows repairs.
+	DamagedTag condition.Condition
 
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int

@@ -16,11 +16,12 @@ import (
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reporting"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // A clusterSet holds the managed clusters, and the commit that they were read from. Only the inventory outlives a restart.
 type clusterSet struct {
-	saved      document
+	saved      *state.Document
 	schedule   *schedule.Schedule
 	log        *slog.Logger
 	subscriber subscriber
@@ -32,13 +33,7 @@ type clusterSet struct {
 	inventory map[string]inventoryEntry  // by name
 }
 
-// document is one JSON value of the service's state. [state.Document] implements it.
-type document interface {
-	Load(value any) error
-	SaveBatched(lock sync.Locker, get func() any) error
-}
-
-// loadClusterSet reads the saved list of managed clusters, and logs a failure.
+// loadClusterSet reads the saved list of managed clusters.
 func loadClusterSet(cfg controllerConfig) *clusterSet {
 	set := &clusterSet{
 		saved:      cfg.Inventory,
@@ -48,9 +43,7 @@ func loadClusterSet(cfg controllerConfig) *clusterSet {
 		clusters:   map[string]*managedCluster{},
 		inventory:  map[string]inventoryEntry{},
 	}
-	if err := set.saved.Load(&set.inventory); err != nil {
-		set.log.Error("cannot read the saved list of clusters; only clusters with valid manifests are repaired", "error", err)
-	}
+	state.Load(set.saved, &set.inventory)
 	return set
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reporting"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // Repository is the source of the manifests. [gitrepo.Repo] implements it.
@@ -58,7 +59,7 @@ type controllerConfig struct {
 	Validate desired.ValidateFunc
 
 	// LastHead stores a [savedHead], and Inventory an [inventoryEntry] for each cluster.
-	LastHead, Inventory document
+	LastHead, Inventory *state.Document
 	// Promotion evaluates the rules in quorate.yaml. Each reconcile asks it whether its plan may proceed.
 	Promotion *promotion.Promotion
 

@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -35,6 +34,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
@@ -120,7 +120,7 @@ type testEnv struct {
 	planned   planning.Planned
 	stop      context.CancelFunc
 	auditor   audit.Recorder
-	inventory memoryDocument
+	inventory *state.Document
 }
 
 func startController(t *testing.T, env *testEnv) {
@@ -141,20 +141,23 @@ func startController(t *testing.T, env *testEnv) {
 func (env *testEnv) config(t *testing.T, sched *schedule.Schedule) controllerConfig {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	return withStandaloneDefaults(controllerConfig{
-		Repository: &env.branch, Poster: &env.poster, Posted: &env.poster, Schedule: sched, Inventory: &env.inventory, Log: log,
+	if env.inventory == nil {
+		env.inventory = newDocument(t)
+	}
+	return withStandaloneDefaults(t, controllerConfig{
+		Repository: &env.branch, Poster: &env.poster, Posted: &env.poster, Schedule: sched, Inventory: env.inventory, Log: log,
 		Backend:   &fakeBackend{run: env.run, plan: env.plan},
 		Promotion: promotion.New(promotion.Config{History: &env.branch, State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
 	})
 }
 
 // withStandaloneDefaults gives a controller its own queue and documents, and a subscriber that does nothing.
-func withStandaloneDefaults(cfg controllerConfig) controllerConfig {
+func withStandaloneDefaults(t testing.TB, cfg controllerConfig) controllerConfig {
 	cfg.Queue = queue.New(4)
-	cfg.LastHead = &memoryDocument{}
+	cfg.LastHead = newDocument(t)
 	cfg.Subscriber = idleSubscriber{}
 	if cfg.Inventory == nil {
-		cfg.Inventory = &memoryDocument{}
+		cfg.Inventory = newDocument(t)
 	}
 	return cfg
 }
@@ -194,18 +197,8 @@ func (idleSubscriber) onHead(gitrepo.Commit, map[string]manifests.Unit, []string
 func (idleSubscriber) onRemoved(string)                                            {}
 func (idleSubscriber) onResult(schedule.Reason, desired.Cluster, reconcile.Result) {}
 
-type memoryDocument struct{ data []byte }
-
-func (d *memoryDocument) Load(value any) error {
-	if d.data == nil {
-		return nil
-	}
-	return json.Unmarshal(d.data, value)
-}
-
-func (d *memoryDocument) SaveBatched(_ sync.Locker, get func() any) (err error) {
-	d.data, err = json.Marshal(get())
-	return err
+func newDocument(t testing.TB) *state.Document {
+	return statetest.Document(t, filepath.Join(t.TempDir(), "document.json"))
 }
 
 func (env *testEnv) run(_ context.Context, t task) reconcile.Result {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reporting"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // The contexts of the commit statuses about the signature of the head, and about a force push.
@@ -39,12 +40,10 @@ type headGate struct {
 	refused  refusal
 }
 
-// loadHeadGate reads the last accepted head, and logs a failure.
+// loadHeadGate reads the last accepted head.
 func loadHeadGate(cfg controllerConfig, reporter *reporting.Reporter, writer recording.Writer) *headGate {
 	g := &headGate{cfg: cfg, reporter: reporter, audit: writer}
-	if err := g.cfg.LastHead.Load(&g.lastHead); err != nil {
-		g.cfg.Log.Warn("cannot read the last accepted commit", "error", err)
-	}
+	state.Load(g.cfg.LastHead, &g.lastHead)
 	return g
 }
 

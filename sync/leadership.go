@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // awaitLeadership blocks until this service leads or the leader cannot be determined. It returns nil if ctx ends first.
@@ -142,7 +143,7 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 	}
 
 	var inventory map[string]inventoryEntry
-	_ = r.inventory.Load(&inventory) // it is a cache
+	state.Load(r.inventory, &inventory)
 	for _, entry := range inventory {
 		add(entry.Location)
 	}

@@ -120,9 +120,7 @@ func (r *repository) openInputs() (err error) {
 	if err != nil {
 		return err
 	}
-	if r.claims, err = identity.OpenRegistry(claims); err != nil {
-		return err
-	}
+	r.claims = identity.OpenRegistry(claims)
 
 	progress, err := r.session.Open("promotion.json")
 	if err != nil {
@@ -174,9 +172,7 @@ func (r *repository) openOutputs() (err error) {
 	if err != nil {
 		return err
 	}
-	if r.spool, err = commitstatus.NewSpool(doc, host.PosterWhileLeading(r.host, commitstatus.NewNotes(r.git), s.elector)); err != nil {
-		return err
-	}
+	r.spool = commitstatus.NewSpool(doc, host.PosterWhileLeading(r.host, commitstatus.NewNotes(r.git), s.elector))
 	batches := batch.NewWindow()
 	r.spool.Window = batches
 
@@ -232,7 +228,7 @@ func (r *repository) openAuditLog(batches *batch.Window) (*audit.Log, error) {
 		},
 		OnPush:   func(pending int, err error) { r.publisher.SetAuditPush(pending, err) },
 		OnReport: func(report audit.Record) { r.publisher.SendAuditReport(report) },
-	})
+	}), nil
 }
 
 // writesAuditLog reports whether this service writes the audit log. One that only plans or monitors has nothing to record.
@@ -255,10 +251,7 @@ func (r *repository) openPullRequests() error {
 	if err != nil {
 		return err
 	}
-	shown, err := review.OpenShownPlans(doc)
-	if err != nil {
-		return err
-	}
+	shown := review.OpenShownPlans(doc)
 
 	if err := r.openRollouts(shown); err != nil {
 		return err
@@ -326,9 +319,7 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 	if err != nil {
 		return err
 	}
-	if r.upgradeSteps, err = proposals.OpenUpgradeSteps(doc); err != nil {
-		return err
-	}
+	r.upgradeSteps = proposals.OpenUpgradeSteps(doc)
 
 	provider := s.pullRequestAccess()
 	r.proposals = &proposals.Planner{

@@ -103,13 +103,13 @@ func newFleet(t testing.TB, url string) fleet {
 	f.session = statetest.Session(t, f.stateDir)
 	open := func(name string) *state.Document { return must(f.session.Open(name + ".json")) }
 	git, log := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
-	spool := must(commitstatus.NewSpool(open("statuses"), f.poster))
+	spool := commitstatus.NewSpool(open("statuses"), f.poster)
 	rules := promotion.New(promotion.Config{History: git, State: open("promotion"), Log: log})
-	claims := must(identity.OpenRegistry(open("registry")))
-	f.controller = newController(withStandaloneDefaults(controllerConfig{
+	claims := identity.OpenRegistry(open("registry"))
+	f.controller = newController(withStandaloneDefaults(t, controllerConfig{
 		Repository: git, Poster: spool, Posted: spool, Inventory: open("clusters"), Promotion: rules, Log: log,
 		Schedule: must(schedule.New(schedule.Config{})),
-		Auditor:  must(audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }})),
+		Auditor:  audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }}),
 		Backend: &fakeBackend{run: func(_ context.Context, t task) reconcile.Result {
 			return built(reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Cluster: t.cluster}, Err: claims.RecordAccepted(t.cluster)})
 		}},

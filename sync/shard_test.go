@@ -33,7 +33,7 @@ func newShard(t *testing.T, env *testEnv, folder string) *controller {
 	}
 	cfg := env.config(t, sched)
 	cfg.Repository = branchWithFolders{&env.branch}
-	cfg.Inventory = &memoryDocument{}
+	cfg.Inventory = newDocument(t)
 	cfg.Path = folder
 	cfg.Shard = folder
 	return newController(cfg)

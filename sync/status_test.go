@@ -37,7 +37,7 @@ type fakeNotes struct {
 // openAuditLog opens an audit log that writes to the notes and has its own state folder.
 func (n *fakeNotes) openAuditLog(t *testing.T) *audit.Log {
 	t.Helper()
-	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Write: func(_ context.Context, change func(audit.Tree) error) error {
+	return audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Write: func(_ context.Context, change func(audit.Tree) error) error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.down.Load() {
@@ -45,10 +45,6 @@ func (n *fakeNotes) openAuditLog(t *testing.T) *audit.Log {
 		}
 		return change(n)
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
 }
 
 func (n *fakeNotes) Names(dir string) (names []string, _ error) {

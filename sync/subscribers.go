@@ -33,6 +33,7 @@ type subscriber interface {
 // onPoll hands the result of a poll of Git to the statuses of the clusters, the UI and the listener.
 func (r *repository) onPoll(commit string, err error) {
 	r.publisher.SetPolled(err)
+	r.publisher.SetDamaged(r.session.ListDamaged())
 	if book := r.promotion.CurrentRulebook(); len(book.Problems) == 0 {
 		r.service.board.SetRules(book.Rules)
 	}

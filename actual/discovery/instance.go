@@ -77,7 +77,7 @@ func (o *discovery) launchedFrom(found ec2types.Instance, member membership) tem
 // versionsOf returns the launch template version that an instance equals, and those of which it may have some tags and labels.
 func (o *discovery) versionsOf(found ec2types.Instance, member membership) (current templateVersion, pending []templateVersion) {
 	current = o.launchedFrom(found, member)
-	relabel := topology.ParseRelabel(awsapi.TagValue(found.Tags, topology.TagRelabeled))
+	relabel, _ := topology.ParseRelabel(awsapi.TagValue(found.Tags, topology.TagRelabeled)) // findDamagedTag reports the error
 	current.number = cmp.Or(relabel.Version, current.number)
 
 	for _, number := range relabel.Pending {
@@ -141,7 +141,6 @@ func (o *discovery) convertInstance(found ec2types.Instance, member membership) 
 		Spot:               found.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot,
 		Template:           template.Digest,
 		TemplateVersion:    version.number,
-		Relabel:            topology.ParseRelabel(tags[topology.TagRelabeled]),
 		Attachments:        listAttachments(found, template.Content),
 		EtcdVersions:       tags[topology.TagEtcdVersions],
 		BootedWith:         tags[topology.TagBootedWith],
@@ -152,6 +151,7 @@ func (o *discovery) convertInstance(found ec2types.Instance, member membership) 
 		Launched:           aws.ToTime(found.LaunchTime),
 		MountedGiB:         parseMountedSizes(tags),
 	}
+	instance.Relabel, _ = topology.ParseRelabel(tags[topology.TagRelabeled])      // findDamagedTag reports the error
 	instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter])     // zero if the tag is missing or invalid
 	instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(found.PrivateIpAddress)) // a pending instance may have no address yet
 
@@ -178,7 +178,7 @@ func parseMountedSizes(tags topology.Tags) (sizes map[string]int) {
 		}
 		size, err := strconv.Atoi(value)
 		if err != nil {
-			continue // a user has edited the tag
+			continue // findDamagedTag reports it
 		}
 
 		if sizes == nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/instancetype"
 	"github.com/quorate/quorate/internal/topology"
@@ -136,12 +137,15 @@ func (o *discovery) buildState() (actual.State, error) {
 	facts := o.collectFacts()
 	marks := o.collectMarks()
 	for ref, tags := range marks {
-		facts.Marks[ref] = groupstatus.ParseMarks(tags)
+		facts.Marks[ref] = groupstatus.ParseMarks(format.MigrateTags(tags))
 	}
 
-	facts.NewerTag = o.findNewerTag(marks)
-	if facts.NewerTag.IsSet() && !o.scope.HealthOnly {
-		return actual.State{}, condition.Fail(facts.NewerTag)
+	// A plan would take the work that such a tag records for drift, and undo it. Health and repairs need no plan.
+	tags := o.listTags(marks)
+	facts.NewerTag = findNewerTag(tags)
+	facts.DamagedTag = findDamagedTag(tags)
+	if reason := condition.First(facts.NewerTag, facts.DamagedTag); reason.IsSet() && !o.scope.HealthOnly {
+		return actual.State{}, condition.Fail(reason)
 	}
 
 	return actual.State{

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -110,7 +111,7 @@ func GroupOf(found asgtypes.AutoScalingGroup) actual.Group {
 			marks[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
 		}
 	}
-	group.Marks = groupstatus.ParseMarks(marks)
+	group.Marks = groupstatus.ParseMarks(format.MigrateTags(marks))
 
 	for _, instance := range found.Instances {
 		group.Instances = append(group.Instances, actual.GroupInstance{

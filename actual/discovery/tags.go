@@ -10,8 +10,6 @@ import (
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
-	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -36,29 +34,6 @@ func sqsTags(all map[string]string) topology.Tags {
 
 func iamTags(list []iamtypes.Tag) topology.Tags {
 	return convertTags(list, func(t iamtypes.Tag) (*string, *string) { return t.Key, t.Value })
-}
-
-// findNewerTag returns a condition if a newer release wrote a tag on anything of the cluster. It must run after the conversions.
-func (o *discovery) findNewerTag(marks map[topology.Ref]topology.Tags) condition.Condition {
-	byOwner := map[string]topology.Tags{}
-	for ref, resource := range o.resources {
-		// The conversions leave out the marks, and what a load balancer replaces.
-		balancerTags := o.loadBalancers.tags[o.bindings[ref]]
-		byOwner[ref.String()] = topology.TagsOf(resource).With(marks[ref]).With(balancerTags)
-	}
-	for _, instance := range o.ec2Instances {
-		byOwner[aws.ToString(instance.InstanceId)] = ec2Tags(instance.Tags)
-	}
-	for _, leftover := range o.leftovers {
-		byOwner[leftover.ID] = leftover.Tags
-	}
-
-	for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
-		if reason := format.FindNewerTag(owner, byOwner[owner]); reason.IsSet() {
-			return reason
-		}
-	}
-	return condition.Condition{}
 }
 
 func elbTags(list []elbtypes.Tag) topology.Tags {

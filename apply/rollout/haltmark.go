@@ -42,6 +42,9 @@ func (r Record) HaltMark(in input.Cluster, group input.Group, instance string) g
 		Manifests: hashAttemptedManifests(in, group.Ref, group.Marks.RolledFrom),
 		Addons:    hashAddons(installed, addons[:min(len(addons), maxHaltAddons)]),
 	}
+	if !halt.Manifests.IsSet() {
+		halt.Launch = current.LaunchSettings().Digest()
+	}
 	if group.Refusal != "" {
 		halt.Refused = group.Version
 	}
@@ -65,7 +68,7 @@ func appliesManifests(in input.Cluster, group topology.Ref) bool {
 // hashAttemptedManifests returns the digests of the manifests that a group's attempt works for. Those that have to wait have not
 // been tried, and may be the fix.
 func hashAttemptedManifests(in input.Cluster, group topology.Ref, from groupstatus.RollbackPoint) groupstatus.ManifestDigests {
-	if from.Manifests.IsSet() && !appliesManifests(in, group) {
+	if from.IsSet() && !appliesManifests(in, group) {
 		return from.Manifests
 	}
 	return hashManifests(in, group)
@@ -95,12 +98,17 @@ func HasFix(in input.Cluster, group topology.Ref, halt groupstatus.Halt) bool {
 		return false // its template is not known yet
 	}
 
+	// A halt that came while the manifests were unknown can only be compared with what has failed in AWS.
+	if !halt.Manifests.IsSet() {
+		hasOtherSettings := halt.Launch != "" && halt.Launch != wanted.LaunchSettings().Digest()
+		return hasOtherSettings || changesAddonOf(halt, in.Committed) || changesTemplateOf(halt, in, wanted)
+	}
+
 	// Both the text and what kops makes of it must have changed. Say the group has halted for a bad image. A commit to another group
 	// changes only the text. A new address of the API, which kops renders into the boot files, changes only the output. If either
 	// ended the halt, the group would launch the same bad image again, and might give up another working node for it.
 	then, now := halt.Manifests, hashManifests(in, group)
-	isEdited := then.IsSet() && now.Spec != then.Spec
-	if isEdited && (now.Boot != then.Boot || changesAddonOf(halt, in.Committed)) {
+	if now.Spec != then.Spec && (now.Boot != then.Boot || changesAddonOf(halt, in.Committed)) {
 		return true
 	}
 
@@ -118,6 +126,19 @@ func HasFix(in input.Cluster, group topology.Ref, halt groupstatus.Halt) bool {
 	// A revert that was marked, but not written before the halt, has been recorded in place of the manifests that failed.
 	isRevert := wanted.Template == versions[from.Version].Digest && wanted.Template != halt.Digest
 	return isRevert && wanted.Template == from.Digest
+}
+
+// changesTemplateOf reports whether the manifests change the version of the template that has failed, in more than unrelated labels.
+func changesTemplateOf(halt groupstatus.Halt, in input.Cluster, wanted topology.AutoScalingGroup) bool {
+	versions := in.Facts.TemplateVersions[wanted.LaunchTemplate]
+	failed, wasRead := versions[halt.Version]
+	if wanted.Template == halt.Digest || !wasRead {
+		return wanted.Template != halt.Digest
+	}
+
+	template, _ := topology.Find[topology.LaunchTemplate](in.Committed, wanted.LaunchTemplate)
+	before := versions[in.MarksOf(wanted.Ref()).RolledFrom.Version]
+	return revision.MayFix(template, wanted.BootFiles, before.Content, failed.Content)
 }
 
 // changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.

@@ -161,3 +161,40 @@ func TestARevertThatWasMarkedButNotWrittenEndsTheHalt(t *testing.T) {
 		t.Error("the revert does not end the halt")
 	}
 }
+
+func TestAHaltWithoutManifestsEndsWhenWhatFailedChanges(t *testing.T) {
+	ref := topology.AutoScalingGroup{Name: "a"}.Ref()
+	good := rendering{text: "good", instanceType: "m5.large"}
+	bad := rendering{text: "bad", instanceType: "m5.2xlarge", coredns: "2"}
+	marks := groupstatus.Marks{RolledFrom: groupstatus.RollbackPoint{At: time.Now(), Version: "1"}}
+
+	for name, tc := range map[string]struct {
+		change func(*rendering)
+		want   bool
+	}{
+		"an unrelated commit":     {change: func(r *rendering) { r.text, r.cilium = "edited", "2" }},
+		"a cost tag":              {change: func(r *rendering) { r.costCenter = "42" }},
+		"the instance type":       {change: func(r *rendering) { r.instanceType = "m5.xlarge" }, want: true},
+		"the subnets":             {change: func(r *rendering) { r.subnet = "2" }, want: true},
+		"an addon of the rollout": {change: func(r *rendering) { r.coredns = "3" }, want: true},
+		"a revert":                {change: func(r *rendering) { *r = good }, want: true},
+	} {
+		next := bad
+		tc.change(&next)
+
+		// The commit waits in a pause when the halt comes, so the halt must not blame it.
+		in := next.input(t, input.ModeFinishInFlight)
+		in.Topology = bad.input(t, input.ModeApply).Want
+		in.Facts.Marks = map[topology.Ref]groupstatus.Marks{ref: marks}
+		in.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{good.template().Ref(): {
+			"1": {Content: good.template(), Digest: good.template().Digest()},
+			"2": {Content: bad.template(), Digest: bad.template().Digest()},
+		}}
+
+		group := input.Group{Ref: ref, Now: time.Now(), Version: "2", Marks: marks}
+		halt := Record{Addons: map[string]Addon{"coredns": {}}}.HaltMark(in, group, "i-1")
+		if got := HasFix(in, ref, halt); got != tc.want {
+			t.Errorf("%s: HasFix() = %t, want %t", name, got, tc.want)
+		}
+	}
+}

@@ -292,7 +292,7 @@ func summarizeLabelDecision(decision action.Decision) labelDecision {
 		case action.LabelNode:
 			summary.Labeled++
 		case action.Retag:
-			record := topology.ParseRelabel(a.Tags.Set[topology.TagRelabeled])
+			record, _ := topology.ParseRelabel(a.Tags.Set[topology.TagRelabeled])
 			if record.Version == "2" {
 				summary.Finished += len(a.IDs)
 			}

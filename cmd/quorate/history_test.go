@@ -54,7 +54,7 @@ func addAuditRecords(t *testing.T, dir, stateFile string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := audit.Open(audit.Config{
+	log := audit.Open(audit.Config{
 		State:    statetest.Document(t, stateFile),
 		Holder:   "host/1",
 		OnReport: func(report audit.Record) { t.Log(report.Reason) },
@@ -62,9 +62,6 @@ func addAuditRecords(t *testing.T, dir, stateFile string) {
 			return repo.WriteNotes(ctx, audit.Ref, func(notes *gitrepo.Notes) error { return change(notes) })
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for day := range 2 {
 		at := time.Date(2026, 3, 1+day, 12, 0, 0, 0, time.UTC)
 		record := audit.Record{Cluster: "small.example.com", Commit: commit, Result: audit.Changed, Began: at, Ended: at}

@@ -75,7 +75,7 @@ var answers = []struct {
 		question: "what do the tags of a group say?",
 		ask:      "actual.Facts.Marks",
 		name:     "ParseMarks",
-		files:    []string{"actual/discovery/observe.go", "actual/discovery/reader.go"},
+		files:    []string{"actual/discovery/observe.go", "actual/discovery/reader.go", "actual/discovery/unreadable.go"},
 	},
 	{
 		question: "what does one of those tags say?",

@@ -275,7 +275,7 @@ var importRules = map[string]importRule{
 			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "desired",
 			"desired/channel", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/awsapi",
 			"internal/awscall", "internal/condition", "internal/durable", "internal/etcdbackup", "internal/etcdclient",
-			"internal/etcdstatus", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore",
+			"internal/etcdstatus", "internal/format", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore",
 			"internal/kubeclient", "internal/netutil", "internal/printable", "internal/sandbox", "internal/topology", "sync/backups",
 			"sync/bundle", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules",
@@ -351,7 +351,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/identity": {
 		[]string{
 			"actual", "actual/discovery", "apply/creation", "desired", "internal/awsapi", "internal/awscall", "internal/condition",
-			"internal/confirm", "internal/kopsstore", "internal/topology", "sync/state",
+			"internal/confirm", "internal/format", "internal/kopsstore", "internal/topology", "sync/state",
 		},
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
@@ -379,7 +379,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/records": {
 		[]string{
 			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "internal/confirm",
-			"internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
+			"internal/format", "internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
 		},
 		"it stores records, and makes no decisions",
 	},
@@ -413,7 +413,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/schedule": {nil, "it decides when a cluster is reconciled, without knowing what a reconcile does"},
 	"sync/state": {
-		[]string{"internal/durable", "internal/format", "internal/kopsstore", "internal/printable", "internal/watchdog"},
+		[]string{"internal/condition", "internal/durable", "internal/format", "internal/kopsstore", "internal/printable", "internal/watchdog"},
 		"it stores documents for many packages, so it must not depend on any of them",
 	},
 	"sync/status": {

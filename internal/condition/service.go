@@ -57,13 +57,44 @@ var (
 // The code StateUnreadable, and its messages.
 var (
 	CodeStateUnreadable = defineCode("StateUnreadable",
-		"Quorate cannot read or write its own state. Restore its access to the state store.")
+		"Quorate cannot read or write its own state. Restore its access to the state store, or repair what is damaged.")
 
 	StateUnreadable = CodeStateUnreadable.define("StateUnreadable", message{
 		actor:       Operator,
 		text:        "no disruptive change starts, because Quorate cannot read or write its state: {why}",
 		remedy:      "fix the reported error if it lasts; Quorate continues by itself",
 		explanation: "Before each disruptive change, Quorate checks the state store for a pause, and saves the record of the rollout.",
+	})
+
+	DocumentDamaged = CodeStateUnreadable.define("DocumentDamaged", message{
+		actor:  Operator,
+		text:   "{what} in the state store is damaged: {why}; {do}",
+		remedy: "restore an earlier version of the object, or delete it",
+		explanation: "Quorate does not take a record that it cannot decode for a missing one, and does not overwrite it. Changes that " +
+			"need the record wait. Repairs go on.",
+	})
+
+	DocumentKeptAside = CodeStateUnreadable.define("DocumentKeptAside", message{
+		actor:  Operator,
+		text:   "the service's {what} was damaged, and has begun anew; its content is kept in {copy}; {do}",
+		remedy: "delete that copy, or first stop the service and restore the document from it",
+		explanation: "One damaged document of the service must not stop every cluster. What it held is missing, such as queued " +
+			"notifications, soak times or the approvals of open pull requests.",
+	})
+
+	TagDamaged = CodeStateUnreadable.define("TagDamaged", message{
+		actor:  Operator,
+		text:   "the tag {key} on {owner} is damaged: {why}; {do}",
+		remedy: "correct its value, or delete the tag",
+		explanation: "The tag records work in progress, so nothing is planned until it can be read. Repairs go on. If you delete the " +
+			"tag of a halt, a rollback point or a surge, Quorate writes it again from its record in the state store.",
+	})
+
+	AnnotationDamaged = CodeStateUnreadable.define("AnnotationDamaged", message{
+		actor:       Operator,
+		text:        "the annotation {key} on node {node} is damaged, and should be a time; {do}",
+		remedy:      "run kubectl annotate --overwrite node {node} {key}=$(date -u +%FT%TZ)",
+		explanation: "The annotation records a drain. While the node is Ready, Quorate neither drains it nor returns it to service.",
 	})
 
 	LeaseUnreadable = CodeStateUnreadable.define("LeaseUnreadable", message{

@@ -1,11 +1,13 @@
-// Package format versions what Quorate stores, so that no release misreads or overwrites the state of a newer one.
+// Package format versions what Quorate stores. It migrates the state of earlier releases as that is read, so that no other package
+// knows their formats, and it refuses the state of newer ones.
 //
-// A JSON document has its version beside its other keys. A tag or a node annotation has it as the first word of its value:
+// A JSON document has its version beside its other keys. From format 3 on, a tag or a node annotation whose syntax has changed has it
+// as the first word of its value:
 //
 //	{"formatVersion": 2, "pause": …}
-//	quorate.dev/halted: format=2 at=…
+//	quorate.dev/halted: format=3 at=…
 //
-// Without one, the version is 1. See docs/development/stored-state.md.
+// See docs/development/stored-state.md.
 package format
 
 import (
@@ -22,9 +24,9 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Version is the format that this release writes, and the newest that it reads. Increment it if an older release would do harm
-// by misreading or dropping something. All state shares it, so a cluster's lease alone keeps an older release out.
-const Version = 1
+// Version is the format that this release writes, and the newest that it reads. Increment it with each migration, and if an older
+// release would do harm by dropping something. All state shares it, so a cluster's lease alone keeps an older release out.
+const Version = 2
 
 const (
 	versionKey = "formatVersion"
@@ -59,24 +61,37 @@ func MarshalIndent(value any) ([]byte, error) {
 	return json.MarshalIndent(json.RawMessage(data), "", "  ")
 }
 
-// Unmarshal decodes a document into value. If a newer release wrote it, value is unchanged, and the error names the document and
-// satisfies [IsTooNew]. Any other error is that of encoding/json, and means that the document is damaged.
+// Unmarshal decodes a document of this or an earlier format into value. name is its path, whose last element selects the migration.
+//
+// The error names the document, and satisfies [IsTooNew] or [IsDamaged]. If a newer release wrote the document, value is unchanged.
 func Unmarshal[T any](name string, data []byte, value *T) error {
 	// The version comes first, because the rest of a newer document may have any shape.
 	var header struct {
 		Version int `json:"formatVersion"`
 	}
-	if err := json.Unmarshal(data, &header); err != nil {
-		return err
+	err := json.Unmarshal(data, &header)
+	if err != nil {
+		return damaged(name, err)
 	}
-	if err := Check(name, header.Version); err != nil {
-		return err
+	if header.Version > Version {
+		return condition.Fail(tooNew(name, header.Version))
+	}
+
+	if header.Version < Version {
+		if data, err = migrate(name, data); err != nil {
+			return damaged(name, err)
+		}
 	}
 
 	if reflect.TypeFor[T]().Kind() == reflect.Map {
-		return unmarshalMap(data, value)
+		err = unmarshalMap(data, value)
+	} else {
+		err = json.Unmarshal(data, value)
 	}
-	return json.Unmarshal(data, value)
+	if err != nil {
+		return damaged(name, err)
+	}
+	return nil
 }
 
 // unmarshalMap keeps the version from becoming an entry of the map.
@@ -92,14 +107,6 @@ func unmarshalMap(data []byte, value any) error {
 		return err
 	}
 	return json.Unmarshal(rest, value)
-}
-
-// Check returns a [*condition.FailureError] that satisfies [IsTooNew] if version is above [Version]. what names the stored thing.
-func Check(what string, version int) error {
-	if version <= Version {
-		return nil
-	}
-	return condition.Fail(tooNew(what, version))
 }
 
 // FindNewerTag returns a condition if a newer release wrote any of the tags or annotations of owner, and otherwise zero.
@@ -129,8 +136,17 @@ func tooNew(what string, version int) condition.Condition {
 	return condition.Of(condition.StateTooNew, "what", printable.Line(what), "format", version, "known", Version)
 }
 
+func damaged(name string, err error) error {
+	return condition.Fail(condition.Of(condition.DocumentDamaged, "what", printable.Line(name), "why", printable.Line(err.Error())))
+}
+
 // IsTooNew reports whether err says that a newer release wrote the state.
-func IsTooNew(err error) bool {
+func IsTooNew(err error) bool { return hasReason(err, condition.StateTooNew) }
+
+// IsDamaged reports whether err says that a document was read, and could not be decoded. Trying again does not help.
+func IsDamaged(err error) bool { return hasReason(err, condition.DocumentDamaged) }
+
+func hasReason(err error, id condition.MessageID) bool {
 	failure, isFailure := errors.AsType[*condition.FailureError](err)
-	return isFailure && failure.Reason.Is(condition.StateTooNew)
+	return isFailure && failure.Reason.Is(id)
 }

@@ -7,10 +7,11 @@ import (
 
 func TestOnlyNewerDocumentsAreRefused(t *testing.T) {
 	for document, isNewer := range map[string]bool{
-		`{"a":1}`:                    false,
-		`{"formatVersion":1,"a":1}`:  false,
-		`{"formatVersion":2,"a":1}`:  true,
-		`{"a":[],"formatVersion":2}`: true,
+		`{"a":1}`:                     false,
+		`{"formatVersion":1,"a":1}`:   false,
+		`{"formatVersion":2,"a":1}`:   false,
+		`{"formatVersion":99,"a":1}`:  true,
+		`{"a":[],"formatVersion":99}`: true,
 	} {
 		var got map[string]int
 		err := Unmarshal("x.json", []byte(document), &got)
@@ -26,8 +27,8 @@ func TestOnlyNewerDocumentsAreRefused(t *testing.T) {
 
 func TestTheVersionStandsBesideTheOtherKeys(t *testing.T) {
 	for want, value := range map[string]any{
-		`{"formatVersion":1}`:       struct{}{},
-		`{"formatVersion":1,"a":1}`: map[string]int{"a": 1},
+		`{"formatVersion":2}`:       struct{}{},
+		`{"formatVersion":2,"a":1}`: map[string]int{"a": 1},
 		"":                          []int{1},
 	} {
 		if got, err := Marshal(value); string(got) != want {
@@ -43,9 +44,9 @@ func TestOnlyNewerTagsAreRefused(t *testing.T) {
 	}{
 		{"quorate.dev/halted", "at=2026-01-02T03:04:05Z version=2", false},
 		{"quorate.dev/halted", "format=1 at=2026-01-02T03:04:05Z", false},
-		{"quorate.dev/halted", "format=2 anything", true},
+		{"quorate.dev/halted", "format=99 anything", true},
 		{"quorate.dev/unknown", "format=10", true},
-		{"team", "format=2", false},
+		{"team", "format=99", false},
 	} {
 		if got := FindNewerTag("i-1", map[string]string{c.key: c.value}); got.IsSet() != c.isNewer {
 			t.Errorf("%s: %s gives the condition %q", c.key, c.value, got)

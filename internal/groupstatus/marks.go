@@ -32,26 +32,61 @@ type Marks struct {
 	TagKeys []string
 	// Other has the remaining marks, such as [topology.TagSuspended], as they are stored.
 	Other topology.Tags
+	// Damaged says, by key, why a mark cannot be parsed. Such a mark is in no other field, so it is neither copied nor removed.
+	Damaged map[string]error
 }
 
 // ParseMarks parses the marks in a group's tags. Discovery calls it, and hands on only the result.
 func ParseMarks(tags topology.Tags) Marks {
-	var marks Marks
-	topology.ParseFields(tags[topology.TagHalted], marks.Halt.fields())
-	topology.ParseFields(tags[topology.TagRolledFrom], marks.RolledFrom.fields())
-	topology.ParseFields(tags[topology.TagTerminated], marks.Terminated.fields())
-	topology.ParseFields(tags[topology.TagUnhealthy], marks.Unhealthy.fields())
-	topology.ParseFields(tags[topology.TagLimits], marks.Round.fields())
-	marks.Surge = parseSurge(tags[topology.TagSurge])
+	marks := Marks{Other: maps.Clone(tags)}
+	marks.Halt = parseMark(&marks, topology.TagHalted, parseTimed[Halt])
+	marks.RolledFrom = parseMark(&marks, topology.TagRolledFrom, parseTimed[RollbackPoint])
+	marks.Terminated = parseMark(&marks, topology.TagTerminated, parseTimed[Termination])
+	marks.Unhealthy = parseMark(&marks, topology.TagUnhealthy, parseTimed[UnhealthyInstance])
+	marks.Round = parseMark(&marks, topology.TagLimits, parseTimed[Round])
+	marks.Surge = parseMark(&marks, topology.TagSurge, parseSurge)
 
-	marks.Other = maps.Clone(tags)
 	for _, key := range topology.MarkTags {
-		if _, marked := tags[key]; marked {
+		if _, marked := marks.Other[key]; marked {
 			marks.TagKeys = append(marks.TagKeys, key)
 			delete(marks.Other, key)
 		}
 	}
 	return marks.WithHalt(marks.Halt)
+}
+
+// parseMark returns the value of a tag in marks.Other, or zero. It moves one that cannot be parsed to marks.Damaged.
+func parseMark[T any](marks *Marks, key string, parse func(string) (T, error)) (zero T) {
+	value, found := marks.Other[key]
+	if !found {
+		return zero
+	}
+
+	mark, err := parse(value)
+	if err != nil {
+		if marks.Damaged == nil {
+			marks.Damaged = map[string]error{}
+		}
+		marks.Damaged[key] = err
+		delete(marks.Other, key)
+		return zero
+	}
+	return mark
+}
+
+// parseTimed parses a mark whose first field is a time. Without that time, the mark would count as not set.
+func parseTimed[T any, P interface {
+	*T
+	fields() []topology.TagField
+}](value string) (mark T, _ error) {
+	fields := P(&mark).fields()
+	if err := topology.ParseFields(value, fields); err != nil {
+		return mark, err
+	}
+	if topology.FormatFields(fields[:1]) == "" {
+		return mark, fmt.Errorf("%q lacks %s=TIME", value, fields[0].Key)
+	}
+	return mark, nil
 }
 
 // WithHalt returns the marks with another halt, or with none if that is zero.
@@ -63,9 +98,9 @@ func (m Marks) WithHalt(halt Halt) Marks {
 }
 
 // IsSet reports whether the group has any mark.
-func (m Marks) IsSet() bool { return len(m.TagKeys) > 0 || len(m.Other) > 0 }
+func (m Marks) IsSet() bool { return len(m.TagKeys) > 0 || len(m.Other) > 0 || len(m.Damaged) > 0 }
 
-// Tags returns the marks in the form in which they are stored. A malformed one has an empty value.
+// Tags returns the marks in the form in which they are stored.
 func (m Marks) Tags() topology.Tags {
 	values := topology.Tags{
 		topology.TagHalted:     m.Halt.String(),
@@ -149,6 +184,8 @@ type Halt struct {
 	// Manifests are those that have failed. Addons has a hash of each addon that the rollout has changed, separated by commas.
 	Manifests ManifestDigests
 	Addons    string
+	// Launch is the [topology.LaunchSettings.Digest] of the settings that have failed. It is set only if the manifests were unknown.
+	Launch string
 
 	// LastGoodVersion is what the group rolls back to, or "". Count is how often that has been written.
 	LastGoodVersion string
@@ -174,6 +211,7 @@ func (h *Halt) fields() []topology.TagField {
 		{Key: "good", Value: &h.LastGoodVersion},
 		{Key: "count", Value: &h.Count},
 		{Key: "refused", Value: &h.Refused},
+		{Key: "launch", Value: &h.Launch},
 		{Key: "spec", Value: &h.Manifests.Spec},
 		{Key: "boot", Value: &h.Manifests.Boot},
 		{Key: "irreversible", Value: &h.Irreversible},
@@ -258,13 +296,13 @@ func (s Surge) String() string {
 	return fmt.Sprintf(surgeFormat, s.Size, s.Count, s.Max)
 }
 
-// parseSurge returns zero if the value is missing or malformed.
-func parseSurge(value string) Surge {
+func parseSurge(value string) (Surge, error) {
 	var s Surge
-	if _, err := fmt.Sscanf(value, surgeFormat, &s.Size, &s.Count, &s.Max); err != nil {
-		return Surge{}
+	_, err := fmt.Sscanf(value, surgeFormat, &s.Size, &s.Count, &s.Max)
+	if err != nil || min(s.Size, s.Count, s.Max) < 0 || s.String() != value {
+		return Surge{}, fmt.Errorf("%q is not size=N count=N max=N", value)
 	}
-	return s
+	return s, nil
 }
 
 // IsSet reports whether the group has the tag. Its count is zero once the rollout has used the surge up.

@@ -74,3 +74,30 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 		t.Errorf("parsed marks (-want +got):\n%s", d)
 	}
 }
+
+func TestADamagedMarkIsNoAbsence(t *testing.T) {
+	saved := Status{Tags: topology.Tags{
+		topology.TagHalted: Halt{At: now, Version: "2"}.String(),
+		topology.TagSurge:  Surge{Size: 2, Count: 1, Max: 2}.String(),
+	}}
+
+	for key, values := range map[string][]string{
+		topology.TagHalted: {"", "yes", "version=2", "at=today", "at=2026-11-21T04:00:00Z count=x", "at=2026-11-21T04:00:00Z keep=y"},
+		topology.TagSurge:  {"", "size=2", "size=2 count=one max=2", "size=2 count=-1 max=2", "size=2 count=1 max=2x"},
+	} {
+		for _, value := range values {
+			marks := ParseMarks(saved.Tags.With(topology.Tags{key: value}))
+			if marks.Damaged[key] == nil || len(marks.Damaged) != 1 {
+				t.Errorf("%s: %q has the errors %v", key, value, marks.Damaged)
+			}
+
+			next := Advance(saved, Observation{Marks: marks}, Revision{}, now)
+			if d := cmp.Diff(saved.Tags, next.Tags); d != "" {
+				t.Errorf("%s: %q changes the saved copy:\n%s", key, value, d)
+			}
+			if writes := next.ListUnpublished(marks); len(writes) > 0 {
+				t.Errorf("%s: %q is overwritten with %v", key, value, writes)
+			}
+		}
+	}
+}

@@ -4,7 +4,7 @@ import "testing"
 
 func TestASurgeIsReadFromTheSizesOfItsGroup(t *testing.T) {
 	recorded := Surge{Size: 4, Count: 2, Max: 4}
-	surge := parseSurge(recorded.String())
+	surge, _ := parseSurge(recorded.String())
 	if surge != recorded {
 		t.Fatalf("parseSurge() = %v, want %v", surge, recorded)
 	}

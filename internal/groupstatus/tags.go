@@ -73,12 +73,15 @@ func (s Status) ListUnpublished(found Marks) map[string]fmt.Stringer {
 	if saved.Surge.IsSet() && !found.Surge.IsSet() {
 		missing[topology.TagSurge] = saved.Surge
 	}
+
+	// An operator may have meant something by the edit that damaged a tag, so it stays until they delete it.
+	maps.DeleteFunc(missing, func(key string, _ fmt.Stringer) bool { return found.Damaged[key] != nil })
 	return missing
 }
 
 // wasRolledWithKops reports whether a group has lost the tag of its attempt, and its nodes show that it no longer needs the saved marks.
 func wasRolledWithKops(saved Marks, seen Observation, want Revision) bool {
-	isWiped := saved.RolledFrom.IsSet() && !seen.Marks.RolledFrom.IsSet()
+	isWiped := saved.RolledFrom.IsSet() && !seen.Marks.RolledFrom.IsSet() && len(seen.Marks.Damaged) == 0
 	if !isWiped || want == (Revision{}) {
 		return false
 	}

@@ -3,6 +3,8 @@ package kopsstore
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -71,6 +73,19 @@ func (n Note) Read(ctx context.Context) (data []byte, tag string, err error) {
 // Write writes the document if its current ETag is tag, and returns the new ETag. Otherwise the error wraps [fs.ErrExist].
 func (n Note) Write(ctx context.Context, data []byte, tag string) (newTag string, err error) {
 	return n.Put(ctx, n.Key, data, tag)
+}
+
+// DamagedInfix is in the key of each copy that [Note.KeepAside] writes, between the document's key and a hash.
+const DamagedInfix = ".damaged-"
+
+// KeepAside copies damaged content of the document to a key beside it, so that the document can be overwritten. It returns that key,
+// and is safe to repeat.
+func (n Note) KeepAside(ctx context.Context, data []byte) (key string, err error) {
+	key = fmt.Sprintf("%s%s%.4x", n.Key, DamagedInfix, sha256.Sum256(data))
+	if _, err := n.Put(ctx, key, data, ""); err != nil && !errors.Is(err, fs.ErrExist) {
+		return "", fmt.Errorf("keep a copy of the damaged %s: %w", n.Key, err)
+	}
+	return key, nil
 }
 
 // bucketNotes implements [Notes] with S3's conditional writes.

@@ -66,7 +66,7 @@ type Node struct {
 	PriorCordon string
 	// PodsToEvict has the hashes of the pods that the drain evicts. It is nil until the drain has listed them.
 	PodsToEvict []string
-	// FormatErr is set if a newer release has annotated the node. A kubelet can forge that, so it protects only this node.
+	// FormatErr is set if an annotation is damaged, or from a newer release. A kubelet can forge that, so it protects only this node.
 	FormatErr error
 }
 

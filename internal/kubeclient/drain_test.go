@@ -160,9 +160,26 @@ func TestOnlyAPodBeyondItsGracePeriodNeedsAnOperator(t *testing.T) {
 	}
 }
 
+func TestADamagedAnnotationIsAnErrorUnlessTheNodeNeedsARepair(t *testing.T) {
+	for ready, wantErr := range map[corev1.ConditionStatus]bool{corev1.ConditionTrue: true, corev1.ConditionUnknown: false} {
+		api := kubeclient.NewFakeClientset(t, &corev1.Node{
+			ObjectMeta: metav1.ObjectMeta{Name: "node", Annotations: map[string]string{"quorate.dev/draining-since": "noon"}},
+			Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}},
+		})
+
+		node, err := kubeclient.New(api, time.Now).Node(t.Context(), "node")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if (node.FormatErr != nil) != wantErr {
+			t.Errorf("Ready is %s: the node has the error %v, want one: %t", ready, node.FormatErr, wantErr)
+		}
+	}
+}
+
 func TestNewerAnnotationsKeepANodeUntouched(t *testing.T) {
 	api := kubeclient.NewFakeClientset(t, &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: "node", Annotations: map[string]string{"quorate.dev/draining-since": "format=2 soon"}},
+		ObjectMeta: metav1.ObjectMeta{Name: "node", Annotations: map[string]string{"quorate.dev/draining-since": "format=99 soon"}},
 		Spec:       corev1.NodeSpec{ProviderID: "aws:///us-east-1a/i-1"},
 	})
 	cluster := kubeclient.New(api, time.Now)

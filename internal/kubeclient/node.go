@@ -137,7 +137,7 @@ func convertNode(n corev1.Node) kube.Node {
 	if hashes, has := n.Annotations[drainingPodsAnnotation]; has {
 		node.PodsToEvict = strings.Split(hashes, ",")
 	}
-	if reason := format.FindNewerTag("node "+n.Name, n.Annotations); reason.IsSet() {
+	if reason := condition.First(format.FindNewerTag("node "+n.Name, n.Annotations), findDamagedTime(n, node.Ready)); reason.IsSet() {
 		node.FormatErr = condition.Fail(reason)
 	}
 	node.DrainPostponed = n.Annotations[drainPostponedAnnotation] != ""
@@ -149,6 +149,18 @@ func convertNode(n corev1.Node) kube.Node {
 		node.PriorCordon = cordonParts(n)
 	}
 	return node
+}
+
+// findDamagedTime returns a condition if a time of the node's drain cannot be parsed. Taken for no drain, it would leave the node
+// cordoned for good. It returns none for a node that is not ready, because that would stop its repair.
+func findDamagedTime(n corev1.Node, isReady bool) condition.Condition {
+	for _, key := range []string{drainingSinceAnnotation, drainedAtAnnotation} {
+		value, found := n.Annotations[key]
+		if _, err := time.Parse(time.RFC3339, value); found && isReady && err != nil {
+			return condition.Of(condition.AnnotationDamaged, "key", key, "node", n.Name)
+		}
+	}
+	return condition.Condition{}
 }
 
 // registrationTime is how long after a node's creation a change of its Ready condition still counts as part of registration,

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -180,18 +181,24 @@ func (r *Relabel) fields(pending *string) []TagField {
 	}
 }
 
-// ParseRelabel parses what [Relabel.String] wrote. A tag can be edited, so it returns zero if a version is not a number.
-func ParseRelabel(value string) Relabel {
+// ParseRelabel parses what [Relabel.String] wrote. An empty value is no error.
+func ParseRelabel(value string) (Relabel, error) {
+	if value == "" {
+		return Relabel{}, nil
+	}
+
 	var relabel Relabel
 	var pending string
-	ParseFields(value, relabel.fields(&pending))
+	if err := ParseFields(value, relabel.fields(&pending)); err != nil {
+		return Relabel{}, err
+	}
 	if pending != "" {
 		relabel.Pending = strings.Split(pending, ",")
 	}
 
 	isInvalid := func(version string) bool { return !IsNewerTemplateVersion(version, "0") }
 	if isInvalid(relabel.Version) || slices.ContainsFunc(relabel.Pending, isInvalid) {
-		return Relabel{}
+		return Relabel{}, fmt.Errorf("%q has a version that is not a number", value)
 	}
-	return relabel
+	return relabel, nil
 }

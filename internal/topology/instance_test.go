@@ -30,7 +30,10 @@ func TestParseRelabel(t *testing.T) {
 		"a pending version that is no number does the same": {value: "version=1 pending=2,x"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := ParseRelabel(tc.value)
+			got, err := ParseRelabel(tc.value)
+			if isDamaged := tc.value != "" && tc.want.Version == ""; (err != nil) != isDamaged {
+				t.Errorf("the error is %v, want one: %t", err, isDamaged)
+			}
 
 			if d := cmp.Diff(tc.want, got); d != "" {
 				t.Errorf("record (-want +got):\n%s", d)

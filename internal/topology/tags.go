@@ -145,31 +145,35 @@ func FormatFields(fields []TagField) string {
 	return strings.Join(words, " ")
 }
 
-// ParseFields reads what [FormatFields] wrote. A tag can be edited, so it ignores unknown keys, and leaves a malformed value zero.
-func ParseFields(tag string, fields []TagField) {
-	if tag == "" {
-		return
-	}
-
-	texts := map[string]string{}
+// ParseFields reads what [FormatFields] wrote. It ignores unknown keys, which a later release may have added.
+func ParseFields(tag string, fields []TagField) error {
 	for word := range strings.FieldsSeq(tag) {
-		key, text, _ := strings.Cut(word, "=")
-		texts[key] = text
-	}
+		key, text, isPair := strings.Cut(word, "=")
+		if !isPair {
+			return fmt.Errorf("%q is not KEY=VALUE", word)
+		}
 
-	for _, field := range fields {
-		text := texts[field.Key]
-		switch value := field.Value.(type) {
+		i := slices.IndexFunc(fields, func(field TagField) bool { return field.Key == key })
+		if i < 0 {
+			continue
+		}
+
+		var err error
+		switch value := fields[i].Value.(type) {
 		case *string:
 			*value = text
 		case *bool:
-			*value = text == "true"
+			*value, err = strconv.ParseBool(text)
 		case *int:
-			*value, _ = strconv.Atoi(text)
+			*value, err = strconv.Atoi(text)
 		case *time.Time:
-			*value, _ = time.Parse(time.RFC3339, text)
+			*value, err = time.Parse(time.RFC3339, text)
 		case *time.Duration:
-			*value, _ = time.ParseDuration(text)
+			*value, err = time.ParseDuration(text)
+		}
+		if err != nil {
+			return fmt.Errorf("%q has an invalid value", word)
 		}
 	}
+	return nil
 }

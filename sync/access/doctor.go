@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/view/findings"
@@ -177,8 +178,11 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 	}
 
 	record, err := lease.Observe(ctx, leaseObject(notes, d.cluster.Name))
+	if format.IsDamaged(err) {
+		return newFinding(findings.Warning, "it is damaged", "the next service or quorate apply keeps a copy of "+url+", and takes it over")
+	}
 	if err != nil {
-		return errorFinding(err, "check the bucket; if the lease is damaged, stop all services and run: aws s3 rm "+url)
+		return errorFinding(err, "check the bucket")
 	}
 
 	found := okFinding("no process holds the lease")

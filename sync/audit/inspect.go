@@ -76,7 +76,7 @@ func (in *inspection) judgeRecords(last hashedRecord, added []hashedRecord) {
 		}
 
 		// Each key is reported once, or two services would report each other's reports for ever.
-		isKnown := record.Signer == in.own || slices.Contains(signers, record.Signer)
+		isKnown := record.Signer == "" || record.Signer == in.own || slices.Contains(signers, record.Signer)
 		if !isKnown {
 			foreign = append(foreign, record)
 			signers = append(signers, record.Signer)

@@ -52,7 +52,7 @@ func (s *notesFixture) must(err error) {
 }
 
 func (s *notesFixture) open(stateFile string) *Log {
-	log, err := Open(Config{
+	return Open(Config{
 		State:  statetest.Document(s.t, stateFile),
 		Holder: fmt.Sprint("host/", s.changes),
 		OnReport: func(report Record) {
@@ -62,8 +62,6 @@ func (s *notesFixture) open(stateFile string) *Log {
 			return errors.Join(change(s.notes), s.responseErr)
 		},
 	})
-	s.must(err)
-	return log
 }
 
 func (s *notesFixture) openAnother() *Log { return s.open(filepath.Join(s.t.TempDir(), "audit.json")) }
@@ -314,15 +312,32 @@ func TestARecordOfALaterReleaseIsGenuine(t *testing.T) {
 	}
 }
 
-func TestALogCannotBeginWithAnUnsignedRecord(t *testing.T) {
-	unsigned := []byte(`{"cluster":"ha","format":1,"sequence":1}` + "\n")
+func TestOnlyTheStartOfALogMayBeUnsigned(t *testing.T) {
+	files := map[string][]byte{}
+	previous := ""
+	for i, isSigned := range []bool{false, false, true, false} {
+		record := Record{Format: Format, Cluster: "ha", Sequence: i + 1, Previous: previous}
+		if isSigned {
+			record, _ = newSigner("secret").sign(record)
+		}
+		data, err := record.encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[recordPath("ha", i+1)] = append(data, '\n')
+		previous = sha256Hex(data)
+	}
 
-	v := newVerifier(Trail{Files: map[string][]byte{recordPath("ha", 1): unsigned}})
+	v := newVerifier(Trail{Files: files})
 	v.checkClusterChain("ha", v.chains["ha"])
-
-	const want = "record 1 of ha is forged or was edited: it has no valid signature"
+	const want = "record 4 of ha is forged or was edited: it has no valid signature"
 	if len(v.findings) != 1 || v.findings[0].Text != want {
 		t.Errorf("findings = %v, want only %q", v.findings, want)
+	}
+
+	const caveat = "no key proves who wrote record 1 of ha and 1 more, with which the log begins unsigned"
+	if got := (Trail{Files: files}).Caveats(); len(got) != 1 || got[0] != caveat {
+		t.Errorf("caveats = %q, want only %q", got, caveat)
 	}
 }
 

@@ -63,7 +63,7 @@ type Log struct {
 
 // Open loads the spool, the queue of unpushed records, that an earlier process saved. Each reconcile that was still in
 // progress becomes an Interrupted record, because any of its steps may have happened.
-func Open(cfg Config) (*Log, error) {
+func Open(cfg Config) *Log {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	if cfg.OnReport == nil {
 		cfg.OnReport = func(Record) {}
@@ -76,9 +76,7 @@ func Open(cfg Config) (*Log, error) {
 		cfg:   cfg,
 		spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}},
 	}
-	if err := cfg.State.Load(&l.spool); err != nil {
-		return nil, wrapSpoolError(err)
-	}
+	state.Load(cfg.State, &l.spool)
 
 	// A new secret is saved with the first record, so a successor that inherits a record also inherits the key.
 	l.spool.SigningSecret = cmp.Or(l.spool.SigningSecret, rand.Text())
@@ -88,7 +86,7 @@ func Open(cfg Config) (*Log, error) {
 		// A failure to save is reported with the next record.
 		_, _ = l.enqueueInterrupted(cluster, "the service stopped in the middle of this reconcile; each of its steps may have happened")
 	}
-	return l, nil
+	return l
 }
 
 // wrapSpoolError adds context to an error of the state store. It returns nil for nil.

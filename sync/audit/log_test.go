@@ -60,16 +60,12 @@ func (u upstream) openLog(dir, holder string, onReport func(audit.Record)) *audi
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	l, err := audit.Open(audit.Config{
+	return audit.Open(audit.Config{
 		State: statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", OnReport: onReport,
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
 	})
-	if err != nil {
-		u.t.Fatal(err)
-	}
-	return l
 }
 
 // loadTrail reads the audit trail from the repository, as `quorate history --verify` does.

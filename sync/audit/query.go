@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -31,8 +32,10 @@ func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
 }
 
 // findIdentity returns the identity in the cluster's newest record that has a valid signature, or nil. While the cluster belongs
-// to this service, only the key own counts.
+// to this service, only the key own counts. A log in which no record is signed yet has only its newest identity to go by.
 func findIdentity(tree Tree, cluster string, head clusterHead, own string) (*Identity, error) {
+	var unproven *Identity
+	isUnsigned := true
 	for record, err := range readNewestFirst(tree, cluster) {
 		if err != nil {
 			return nil, err
@@ -42,8 +45,14 @@ func findIdentity(tree Tree, cluster string, head clusterHead, own string) (*Ide
 		if signer == own || (signer != "" && !head.Owned) {
 			return record.Identity, nil
 		}
+		isUnsigned = isUnsigned && record.isUnsigned()
+		unproven = cmp.Or(unproven, record.Identity)
 	}
-	return nil, nil
+
+	if !isUnsigned {
+		return nil, nil
+	}
+	return unproven, nil
 }
 
 // Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's

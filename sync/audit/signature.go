@@ -54,6 +54,9 @@ func (r hashedRecord) provenSigner() string {
 	return r.Signer
 }
 
+// isUnsigned reports whether the record is intact, and claims no signer.
+func (r hashedRecord) isUnsigned() bool { return r.data != nil && r.Signer == "" && r.Signature == "" }
+
 // A provenance follows who signed a cluster's records, oldest first.
 type provenance struct {
 	// signer is the key of the newest genuine record, or "" if there was none yet.
@@ -63,9 +66,16 @@ type provenance struct {
 }
 
 // admit takes the next record. If that is forged, it returns why, as a clause to follow the record's name.
+//
+// A log may begin with unsigned records, which the earliest release wrote. That gives a forger nothing: whoever can replace a whole log
+// can also sign it with a key of their own. The first signed record has the hash of the last unsigned one.
 func (p *provenance) admit(record hashedRecord) (forgery string) {
 	previous := p.previous
 	p.previous = record.Signer
+
+	if record.isUnsigned() && p.signer == "" && previous == "" {
+		return ""
+	}
 
 	signer := record.provenSigner()
 	if signer == "" {

@@ -68,6 +68,9 @@ func (t Trail) Caveats() []string {
 	chains := newVerifier(t).chains
 	for _, cluster := range slices.Sorted(maps.Keys(chains)) {
 		chain := chains[cluster]
+		if unsigned := listUnsignedStart(chain); len(unsigned) > 0 {
+			caveats = append(caveats, "no key proves who wrote "+nameRecords(unsigned)+", with which the log begins unsigned")
+		}
 		caveats = append(caveats, describeSigners(chain)...)
 
 		for _, entry := range groupRecords(chain) {
@@ -103,6 +106,14 @@ func (t Trail) lacksCommit(record hashedRecord) bool {
 	return t.HasCommit != nil && record.Commit != "" && !t.HasCommit(record.Commit)
 }
 
+// listUnsignedStart returns the records of a chain before the first that claims a signer.
+func listUnsignedStart(chain []hashedRecord) []hashedRecord {
+	if end := slices.IndexFunc(chain, func(record hashedRecord) bool { return !record.isUnsigned() }); end >= 0 {
+		return chain[:end]
+	}
+	return chain
+}
+
 // describeSigners returns a sentence for each key that has taken over a cluster's chain.
 func describeSigners(chain []hashedRecord) []string {
 	var keys []string
@@ -112,7 +123,7 @@ func describeSigners(chain []hashedRecord) []string {
 		if origin.admit(record) != "" {
 			continue // Verify reports it
 		}
-		if byKey[record.Signer] == nil {
+		if record.Signer != "" && byKey[record.Signer] == nil {
 			keys = append(keys, record.Signer)
 		}
 		byKey[record.Signer] = append(byKey[record.Signer], record)

@@ -180,7 +180,7 @@ func (m *monitor) takeReports(ctx context.Context) (reports map[string]standbyRe
 	ctx, cancel := context.WithTimeout(ctx, elector.roundDuration())
 	defer cancel()
 
-	err = state.Update(ctx, m.term.store, standbysFile, func(all *map[string]standbyReport) error {
+	err = state.UpdateOrReplace(ctx, m.term.store, standbysFile, func(all *map[string]standbyReport) error {
 		reports = maps.Clone(*all)
 		clear(*all)
 		return nil

@@ -195,9 +195,13 @@ func TestStandbyTakesOverWithTheLeadersState(t *testing.T) {
 		e.expectTerms("a", "b")
 		b.stop()
 		e.expectTerms("a", "b", "a")
+		doc, err := a.term.Load().State.Open("doc.json")
+		if err != nil {
+			t.Fatal(err)
+		}
 		var got string
-		if doc, err := a.term.Load().State.Open("doc.json"); err != nil || doc.Load(&got) != nil || got != "approved" {
-			t.Errorf("state = %q, error = %v; want the first leader's document", got, err)
+		if state.Load(doc, &got); got != "approved" {
+			t.Errorf("state = %q, want the first leader's document", got)
 		}
 	})
 }

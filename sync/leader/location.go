@@ -151,12 +151,8 @@ func (e *Elector) followPointer(ctx context.Context, from Location) (Location, e
 	}
 
 	target := from
-	err = format.Unmarshal(e.Folder()+pointerFile, data, &target)
-	if format.IsTooNew(err) {
+	if err := format.Unmarshal(".quorate/"+e.Folder()+pointerFile, data, &target); err != nil {
 		return Location{}, err
-	}
-	if err != nil {
-		return Location{}, fmt.Errorf("%s%s is damaged; remove it: %w", e.Folder(), pointerFile, err)
 	}
 
 	if _, err := e.readFile(ctx, target, leaseFile); err != nil {

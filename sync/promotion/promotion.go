@@ -49,13 +49,10 @@ type Cluster struct {
 	Unmanaged bool
 }
 
-// New creates a Promotion and loads the state that an earlier process saved. If that fails, it logs a warning and starts empty.
+// New creates a Promotion and loads the state that an earlier process saved.
 func New(cfg Config) *Promotion {
 	p := &Promotion{cfg: cfg, progress: map[string]progress{}, blocked: map[string]bool{}}
-	if err := cfg.State.Load(&p.progress); err != nil {
-		p.progress = map[string]progress{}
-		cfg.Log.Warn("cannot read the saved progress of the clusters; every soak starts again", "error", err)
-	}
+	state.Load(cfg.State, &p.progress)
 	return p
 }
 

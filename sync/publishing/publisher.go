@@ -7,6 +7,7 @@ package publishing
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,6 +48,8 @@ type Publisher struct {
 	pollError   error
 	// refusal is why the head of the branch is not applied, or zero if it is.
 	refusal condition.Condition
+	// damaged has the service's documents that were kept aside.
+	damaged []condition.Condition
 }
 
 // New returns a Publisher that has no status yet.
@@ -96,6 +99,7 @@ func (p *Publisher) updateAndPublish(ctx context.Context, cluster string, change
 	current := entry.status.WithRepositoryFailure(failure)
 	events := p.cfg.Notifier.Observe(current) // a refused head is notified once, and not for each cluster
 	current = current.WithRefusedHead(p.currentRefusal())
+	current.Notices = slices.Concat(p.listDamaged(), current.Notices)
 	current.Service = p.cfg.Service
 	if entry.MonitorOnly {
 		current.Service = status.Service{State: status.ServiceNone}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -60,6 +61,35 @@ func (p *Publisher) currentRefusal() condition.Condition {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.refusal
+}
+
+// SetDamaged notifies each damaged document of the service once. The status of each cluster has them from its next publication on.
+func (p *Publisher) SetDamaged(damaged []condition.Condition) {
+	p.mu.Lock()
+	known := p.damaged
+	p.damaged = damaged
+	p.mu.Unlock()
+
+	for _, each := range damaged {
+		if slices.ContainsFunc(known, func(other condition.Condition) bool { return other.String() == each.String() }) {
+			continue
+		}
+
+		described := each.Describe(status.RepositoryName)
+		p.cfg.Notifier.Send(notify.Notice{
+			Cluster:  status.RepositoryName,
+			Kind:     status.EventWarning,
+			Sentence: each.Cause(),
+			Remedy:   described.Remedy,
+			Since:    p.cfg.Access.Now(),
+		})
+	}
+}
+
+func (p *Publisher) listDamaged() []condition.Condition {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.damaged
 }
 
 // SetReviewHealth exports and notifies why pull requests cannot be reviewed. problem is zero if they can.

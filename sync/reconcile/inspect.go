@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
@@ -118,7 +117,7 @@ func planOrObserve(ctx context.Context, planner planning.Planner, cluster desire
 	}
 
 	failure := apply.ReasonOf(planErr)
-	if !format.IsTooNew(planErr) {
+	if !failure.Is(condition.StateTooNew, condition.DocumentDamaged, condition.TagDamaged) {
 		failure = condition.Of(condition.PlanFailed, "why", failure)
 	}
 	return Inspection{Planned: planned, PlanFailure: failure}, nil
@@ -142,6 +141,12 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 	if own.Service.Manages() {
 		own.Commit = i.Service.Status.Commit
 		own.Service.HasOtherManifests = i.Service.Digest != "" && i.Service.Digest != i.Planned.Cluster.Digest
+	}
+
+	for _, notice := range i.Service.Status.Notices {
+		if notice.Is(condition.DocumentKeptAside) { // a command does not read the service's own documents
+			own.Notices = append(own.Notices, notice)
+		}
 	}
 
 	if own.Service.State == status.ServiceStopped && !i.unattendedReason().Is(condition.ServiceNotRunning) {
@@ -172,6 +177,7 @@ func (i Inspection) predictResult(planner planning.Planner) Result {
 		Report:  i.predictReport(),
 		Verdict: requireConfirmation(Operator{}, i.Planned),
 		nodes:   i.Input.Kubernetes.Nodes,
+		damaged: listDamagedState(i.Input),
 	}
 	if i.PlanFailure.IsSet() {
 		result.Err = condition.Fail(i.PlanFailure)

@@ -7,6 +7,8 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
+	"maps"
+	"slices"
 )
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
@@ -70,4 +72,17 @@ func findNewerState(in apply.Input) condition.Condition {
 		return failure
 	}
 	return in.Facts.NewerTag
+}
+
+// listDamagedState returns what the observation has met of Quorate's own state and could not read, where that fails no plan.
+func listDamagedState(in apply.Input) (damaged []condition.Condition) {
+	if failure := in.Rollout.StoreFailure; failure.Is(condition.DocumentDamaged) {
+		damaged = append(damaged, failure)
+	}
+	for _, id := range slices.Sorted(maps.Keys(in.Kubernetes.Nodes.ByInstance)) {
+		if err := in.Kubernetes.Nodes.ByInstance[id].FormatErr; err != nil {
+			damaged = append(damaged, apply.ReasonOf(err))
+		}
+	}
+	return damaged
 }

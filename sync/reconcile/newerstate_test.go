@@ -47,7 +47,7 @@ func TestNewerStateStopsEveryChange(t *testing.T) {
 			ResourceId:        new(workers),
 			ResourceType:      new("auto-scaling-group"),
 			Key:               new(topology.TagHalted),
-			Value:             new("format=2 since=today"),
+			Value:             new("format=99 since=today"),
 			PropagateAtLaunch: new(false),
 		}}
 		n.mustCall(n.AutoScaling.CreateOrUpdateTags(t.Context(), &autoscaling.CreateOrUpdateTagsInput{Tags: halt}))
@@ -58,7 +58,7 @@ func TestNewerStateStopsEveryChange(t *testing.T) {
 			n.mustCall(n.S3.PutObject(t.Context(), &s3.PutObjectInput{
 				Bucket: new(stateBucket),
 				Key:    new(".quorate/" + clusterName + "/" + name),
-				Body:   strings.NewReader(`{"formatVersion": 2}`),
+				Body:   strings.NewReader(`{"formatVersion": 99}`),
 			}))
 			wantStopped(name)
 			n.deleteObjects(name)

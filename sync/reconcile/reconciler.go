@@ -169,6 +169,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		}
 
 		result.nodes = in.Kubernetes.Nodes
+		result.damaged = listDamagedState(in)
 		result.Report = run.runOperations(ctx, in)
 		r.halts.record(r.cfg.Log, req.Cluster.Name, result.Report)
 		r.watchEtcd(ctx, run, req.Cluster, &result)

@@ -34,6 +34,8 @@ type Result struct {
 
 	// nodes are the Kubernetes nodes as they were observed.
 	nodes actual.Nodes
+	// damaged is what the observation could not read of Quorate's own state.
+	damaged []condition.Condition
 	// postponed is why the manifests wait, if Planned was reduced to a revert or to the cleanup after a restore.
 	postponed condition.Condition
 	// outlook is all that the manifests wait for.
@@ -88,6 +90,7 @@ func (r *Result) addObservation(observed planning.Planned) {
 func (r Result) withClusterOf(other Result) Result {
 	r.Health = other.Health
 	r.nodes = other.nodes
+	r.damaged = other.damaged
 	r.Report = other.Report
 	return r
 }

@@ -39,7 +39,7 @@ func (r Result) StatusInput() status.Input {
 		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),
 		RestoreRequested: planned.Restore.Requested,
 		Warnings:         listWarnings(planned),
-		Notices:          append(listNotices(planned), listRegressions(r.Report, r.Health)...),
+		Notices:          slices.Concat(r.damaged, listNotices(planned), listRegressions(r.Report, r.Health)),
 		Images:           countImages(planned.Images),
 		Stopped:          planned.Stopped(),
 		Deleted:          r.Err == nil && planned.IsDeleted(),

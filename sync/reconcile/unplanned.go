@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/records"
@@ -97,7 +98,8 @@ func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request) (_ unplan
 func (read *unplannedRead) allowChanges(ctx context.Context, mode input.Mode) (err error) {
 	defer condition.Recover(&err)
 
-	if read.storeErr != nil {
+	// A damaged record stops the plan. For a repair it counts as lost, which may delay work and destroys nothing.
+	if read.storeErr != nil && !format.IsDamaged(read.storeErr) {
 		return read.storeErr
 	}
 	if mode == input.ModePlanOnly {

@@ -464,10 +464,7 @@ func (d *fakeEnv) startService(t *testing.T, options ...func(*Config)) *Service 
 // newService returns a service that is not running yet.
 func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 	t.Helper()
-	shown, err := OpenShownPlans(statetest.Document(t, filepath.Join(d.stateDir, "shown-plans.json")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	shown := OpenShownPlans(statetest.Document(t, filepath.Join(d.stateDir, "shown-plans.json")))
 
 	cfg := Config{
 		Shown: shown,

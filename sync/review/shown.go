@@ -60,12 +60,10 @@ type shownPlan struct {
 type priorReviews map[string]time.Time
 
 // OpenShownPlans reads the record from doc, where it also saves its changes.
-func OpenShownPlans(doc *state.Document) (*ShownPlans, error) {
+func OpenShownPlans(doc *state.Document) *ShownPlans {
 	s := &ShownPlans{doc: doc, plans: map[int]shownPlan{}}
-	if err := doc.Load(&s.plans); err != nil {
-		return nil, fmt.Errorf("load the plans that reviewers were shown: %w", err)
-	}
-	return s, nil
+	state.Load(doc, &s.plans)
+	return s
 }
 
 // carryOver returns what still holds of a record, now that the pull request is pr and its merge makes that difference.

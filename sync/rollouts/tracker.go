@@ -30,18 +30,11 @@ type Tracker struct {
 	clusters map[string][]Record
 }
 
-// Open loads the records that this or another replica saved earlier. A damaged document is logged and replaced. onChange is
-// called with a cluster's records after each change, newest first. It must not call the tracker.
+// Open loads the records that this or another replica saved earlier. onChange is called with a cluster's records after each change,
+// newest first. It must not call the tracker.
 func Open(doc *state.Document, log *slog.Logger, onChange func(cluster string, records []Record)) *Tracker {
-	t := &Tracker{doc: doc, log: log, onChange: onChange}
-	if err := doc.Load(&t.clusters); err != nil {
-		log.Warn("cannot read the rollout records; running rollouts get new ones", "error", err)
-		t.clusters = nil
-	}
-
-	if t.clusters == nil {
-		t.clusters = map[string][]Record{}
-	}
+	t := &Tracker{doc: doc, log: log, onChange: onChange, clusters: map[string][]Record{}}
+	state.Load(doc, &t.clusters)
 	return t
 }
 

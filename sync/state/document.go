@@ -26,6 +26,8 @@ type Document struct {
 	// etag identifies the version in S3 that data is based on. dirty is set while data has not been uploaded.
 	etag  string
 	dirty bool
+	// damaged is content that could not be decoded, until S3 has a copy of it.
+	damaged []byte
 }
 
 // storedDocument is the format of a document in S3.
@@ -34,18 +36,35 @@ type storedDocument struct {
 	Data json.RawMessage `json:"data,omitempty"`
 }
 
-// Load decodes the document into value. It leaves value unchanged if the document is empty. It makes no request.
-func (d *Document) Load(value any) error {
+// Load decodes a document into value, without a request. It leaves value unchanged if the document is empty or damaged. A damaged
+// one is kept aside and begins anew, because an error would stop every cluster; [Session.ListDamaged] reports it.
+func Load[T any](d *Document, value *T) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-
 	if len(d.data) == 0 {
-		return nil
+		return
 	}
-	if err := json.Unmarshal(d.data, value); err != nil {
-		return fmt.Errorf("%s in the service's state is damaged; restore an earlier version of the object, or delete it: %w", d.name, err)
+
+	// A failure can leave a value half decoded, so another one goes first.
+	err := json.Unmarshal(d.data, new(T))
+	if err == nil {
+		err = json.Unmarshal(d.data, value)
 	}
-	return nil
+	if err == nil {
+		return
+	}
+
+	d.session.cfg.Log.Error("a document of the service is damaged, and begins anew", "document", d.name, "error", err)
+	if d.session.cfg.Store == nil {
+		d.keepCacheAside()
+		return
+	}
+
+	// The copy has an envelope, so that an operator can put it in the document's place. It encodes, because it was decoded from one.
+	d.damaged, _ = format.Marshal(storedDocument{Term: d.session.cfg.Term, Data: d.data})
+	d.data = nil
+	d.dirty = true
+	d.session.wakeUploads()
 }
 
 // Save replaces the document. It writes the cache and does not wait for S3; see [Document.Flush]. It fails if value cannot be
@@ -75,11 +94,7 @@ func (d *Document) Save(value any) error {
 		return fmt.Errorf("save %s: %w", d.name, err)
 	}
 
-	// If the channel is full, the upload loop is already due to wake.
-	select {
-	case d.session.wake <- struct{}{}:
-	default:
-	}
+	d.session.wakeUploads()
 	return nil
 }
 
@@ -94,11 +109,16 @@ func (d *Document) loadAndStamp() error {
 
 	local := cachedDocument{ETag: d.etag, Data: d.data}
 	for attempt := 1; ; attempt++ {
-		remote, etag, err := readDocument[storedDocument](ctx, d.session.cfg.Store, d.name)
+		remote, version, err := readOrKeepAside[storedDocument](ctx, d.session.cfg.Store, d.name)
 		if err != nil {
 			return err
 		}
+		if version.keptIn != "" {
+			d.session.cfg.Log.Error("a document of the service is damaged, and begins anew", "document", d.name, "copy", version.keptIn)
+			d.session.addCopy(version.keptIn)
+		}
 
+		etag := version.etag
 		data := remote.Data
 		cacheIsCurrent := etag == local.ETag
 		seedsStore := etag == "" && d.session.cfg.Seed
@@ -127,6 +147,7 @@ func (d *Document) uploadIfDirty() error {
 	data := d.data
 	etag := d.etag
 	dirty := d.dirty
+	damaged := d.damaged
 	d.mu.Unlock()
 	if !dirty {
 		return nil
@@ -134,6 +155,14 @@ func (d *Document) uploadIfDirty() error {
 
 	ctx, cancel := d.session.requestContext()
 	defer cancel()
+	if damaged != nil {
+		key, err := d.session.cfg.Store.keepAside(ctx, d.name, damaged)
+		if err != nil {
+			return err
+		}
+		d.session.addCopy(key)
+	}
+
 	next, err := d.putWithTerm(ctx, data, etag)
 	if errors.Is(err, fs.ErrExist) {
 		next, err = d.resolveConflict(ctx, data)
@@ -145,22 +174,30 @@ func (d *Document) uploadIfDirty() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.etag = next
+	if bytes.Equal(damaged, d.damaged) {
+		d.damaged = nil
+	}
 	d.dirty = !bytes.Equal(data, d.data)
 	_ = d.writeCache() // the document is safe in S3
 	return nil
 }
 
-// resolveConflict handles a failed conditional write, and returns the new ETag. It writes again if the document was deleted, or
-// was last written by this term in an upload whose response was lost. Otherwise it returns [ErrDeposed].
+// resolveConflict handles a failed conditional write, and returns the new ETag. It writes again if the document was deleted or
+// damaged, or was last written by this term in an upload whose response was lost. Otherwise it returns [ErrDeposed].
 func (d *Document) resolveConflict(ctx context.Context, data json.RawMessage) (string, error) {
-	remote, etag, err := readDocument[storedDocument](ctx, d.session.cfg.Store, d.name)
+	remote, version, err := readOrKeepAside[storedDocument](ctx, d.session.cfg.Store, d.name)
 	if err != nil {
 		return "", err
 	}
-	if etag != "" && remote.Term != d.session.cfg.Term {
+
+	isIntact := version.etag != "" && version.keptIn == ""
+	if isIntact && remote.Term != d.session.cfg.Term {
 		return "", ErrDeposed
 	}
-	return d.putWithTerm(ctx, data, etag)
+	if version.keptIn != "" {
+		d.session.cfg.Log.Warn("a document of the service was damaged, and is written again", "document", d.name, "copy", version.keptIn)
+	}
+	return d.putWithTerm(ctx, data, version.etag)
 }
 
 // putWithTerm writes data together with the term, on condition that the object still has the ETag. It returns the new ETag.
@@ -203,12 +240,24 @@ func (d *Document) readCache() error {
 	}
 	if err != nil {
 		d.session.cfg.Log.Warn("ignoring a damaged file in the state directory", "file", d.cacheFile(), "error", err)
+		d.keepCacheAside()
 		return nil
 	}
 
 	d.data = cached.Data
 	d.etag = cached.ETag
 	return nil
+}
+
+// keepCacheAside copies the cached file before it is overwritten, because it may have changes that S3 lacks.
+func (d *Document) keepCacheAside() {
+	data, err := os.ReadFile(d.cacheFile())
+	if err == nil {
+		err = durable.WriteCache(d.session.cfg.CacheDir, d.cacheFile()+".damaged", data)
+	}
+	if err != nil {
+		d.session.cfg.Log.Warn("cannot keep a copy of a damaged file", "file", d.cacheFile(), "error", err)
+	}
 }
 
 // readCacheFile decodes a cached document, and verifies its checksum.
@@ -222,7 +271,13 @@ func readCacheFile(file string) (cachedDocument, error) {
 	if err := format.Unmarshal(file, data, &cached); err != nil {
 		return cachedDocument{}, err
 	}
-	if cached.SHA256 != checksum(cached.Data) {
+
+	// The checksum is of the content as it was written, before any migration.
+	var written cachedDocument
+	if err := json.Unmarshal(data, &written); err != nil {
+		return cachedDocument{}, err
+	}
+	if written.SHA256 != checksum(written.Data) {
 		return cachedDocument{}, errors.New("its checksum is wrong")
 	}
 	return cached, nil

@@ -100,7 +100,7 @@ func ListPauses(ctx context.Context, notes kopsstore.Notes) (map[string]string, 
 // SetPause pauses the cluster, and returns the pause that it replaced, if any. Repeating a request changes nothing.
 func (s *Store) SetPause(ctx context.Context, request Request) (previous *Pause, err error) {
 	event := newEvent("pause", request)
-	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
+	err = UpdateOrReplace(ctx, s, pauseFile, func(doc *PauseState) error {
 		if doc.hasEvent(event) {
 			return nil
 		}
@@ -122,7 +122,7 @@ func (s *Store) SetPause(ctx context.Context, request Request) (previous *Pause,
 // Resume ends the cluster's pause and returns it. It returns nil if the cluster was not paused.
 func (s *Store) Resume(ctx context.Context, request Request) (ended *Pause, err error) {
 	event := newEvent("resume", request)
-	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
+	err = UpdateOrReplace(ctx, s, pauseFile, func(doc *PauseState) error {
 		if doc.hasEvent(event) {
 			return nil
 		}

@@ -62,6 +62,9 @@ type Session struct {
 	unsaved   map[*Document]unsavedValue
 	saveTimer *time.Timer
 	err       error
+	// copies has the keys of the damaged documents that were kept aside. hasListed is set once it includes those of earlier terms.
+	copies    []string
+	hasListed bool
 }
 
 // NewSession returns a Session and starts its background uploads. It makes no request. The caller must call [Session.Close].
@@ -155,6 +158,14 @@ func (s *Session) Close() {
 	<-s.done
 	if err := s.Flush(); err != nil && s.cfg.Store != nil {
 		s.cfg.Log.Warn("the next leader may miss the latest changes to the state", "error", err)
+	}
+}
+
+// wakeUploads makes the upload loop run. If the channel is full, the loop is already due to wake.
+func (s *Session) wakeUploads() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
 	}
 }
 

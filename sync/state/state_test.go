@@ -125,7 +125,7 @@ func startTerm(t *testing.T, notes kopsstore.Notes, dir, term string) (*state.Se
 func expectContent(t *testing.T, d *state.Document, want string) {
 	t.Helper()
 	var got string
-	must(t, d.Load(&got))
+	state.Load(d, &got)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
@@ -222,7 +222,7 @@ func TestALargeDocumentIsEncodedOnceForManyChanges(t *testing.T) {
 			mu.Unlock()
 			wait()
 			var saved string
-			must(t, statetest.Document(t, file).Load(&saved))
+			state.Load(statetest.Document(t, file), &saved)
 			mu.Lock()
 			if saved != value || encoded != 1 {
 				t.Errorf("after %s: saved %d of %d bytes and encoded %d times, want all bytes and one encoding", name, len(saved), len(value), encoded)
@@ -233,7 +233,7 @@ func TestALargeDocumentIsEncodedOnceForManyChanges(t *testing.T) {
 }
 
 func TestNewerDocumentIsNeitherReadNorOverwritten(t *testing.T) {
-	const newer = `{"formatVersion": 2, "term": "1", "pause": []}`
+	const newer = `{"formatVersion": 99, "term": "1", "pause": []}`
 	ctx := t.Context()
 
 	bucket := &statetest.Bucket{}

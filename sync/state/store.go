@@ -2,6 +2,7 @@
 //
 // State is a few JSON documents in S3, in the folder .quorate next to the clusters of a kops state store. Every write is
 // conditional on the ETag that was read. A document of a newer release is neither decoded nor overwritten; see [format.IsTooNew].
+// A damaged one is an error, and is overwritten only after a copy has been kept beside it.
 //
 //	.quorate/CLUSTER/NAME.json       shared by all processes: [Get], [Update], [Store.Pause]
 //	.quorate/CLUSTER/commands/…      left by commands for the service: [Store.LeaveRecord]
@@ -43,8 +44,8 @@ func New(notes kopsstore.Notes, prefix string) *Store { return &Store{notes: not
 // Get reads and decodes the named document, such as "settings.json", in one request. found is false if it does not exist. A
 // document that cannot be read or decoded is an error, never a zero value.
 func Get[T any](ctx context.Context, s *Store, name string) (value T, found bool, err error) {
-	value, etag, err := readDocument[T](ctx, s, name)
-	return value, etag != "", err
+	value, version, err := readDocument[T](ctx, s, name)
+	return value, version.etag != "" && err == nil, err
 }
 
 // Update reads a document, applies change, and writes the result. If another writer came first, it starts over, a bounded number
@@ -53,8 +54,21 @@ func Get[T any](ctx context.Context, s *Store, name string) (value T, found bool
 // change gets the zero value if there is no document. It must be idempotent, because it is applied again to its own result if the
 // response to a write was lost.
 func Update[T any](ctx context.Context, s *Store, name string, change func(*T) error) error {
+	return update(ctx, s, name, readDocument[T], change)
+}
+
+// UpdateOrReplace is like [Update], but keeps a damaged document aside and begins with the zero value. It is for a write that must
+// not wait for an operator, such as a pause.
+func UpdateOrReplace[T any](ctx context.Context, s *Store, name string, change func(*T) error) error {
+	return update(ctx, s, name, readOrKeepAside[T], change)
+}
+
+// A reader is [readDocument] or [readOrKeepAside].
+type reader[T any] func(ctx context.Context, s *Store, name string) (T, storedVersion, error)
+
+func update[T any](ctx context.Context, s *Store, name string, read reader[T], change func(*T) error) error {
 	for attempt := 1; ; attempt++ {
-		conflict, err := updateOnce(ctx, s, name, change)
+		conflict, err := updateOnce(ctx, s, name, read, change)
 		if !conflict {
 			return err
 		}
@@ -71,23 +85,20 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(*T) e
 	}
 }
 
-// Put replaces a document, even a damaged one, unless a newer release wrote it. It takes two requests. The error wraps
-// [fs.ErrExist] if another writer came between them.
-func Put(ctx context.Context, s *Store, name string, value any) error {
+// Put replaces a document, unless a newer release wrote it. It keeps a damaged one aside, and otherwise takes two requests. The error
+// wraps [fs.ErrExist] if another writer came between them.
+func Put[T any](ctx context.Context, s *Store, name string, value T) error {
 	data, err := format.MarshalIndent(value)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", name, err)
 	}
 
-	old, etag, err := s.notes.Get(ctx, s.prefix+name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := format.Unmarshal(s.path(name), old, &struct{}{}); format.IsTooNew(err) {
+	_, old, err := readOrKeepAside[T](ctx, s, name)
+	if err != nil {
 		return err
 	}
 
-	_, err = s.writeIfMatch(ctx, name, data, etag)
+	_, err = s.writeIfMatch(ctx, name, data, old.etag)
 	return err
 }
 
@@ -95,8 +106,8 @@ func Put(ctx context.Context, s *Store, name string, value any) error {
 func (s *Store) path(name string) string { return ".quorate/" + s.prefix + name }
 
 // updateOnce is one attempt of [Update]. conflict is true if another writer came first.
-func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*T) error) (conflict bool, err error) {
-	value, etag, err := readDocument[T](ctx, s, name)
+func updateOnce[T any](ctx context.Context, s *Store, name string, read reader[T], change func(*T) error) (conflict bool, err error) {
+	value, old, err := read(ctx, s, name)
 	if err != nil {
 		return false, err
 	}
@@ -112,38 +123,57 @@ func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*
 	if err != nil {
 		return false, fmt.Errorf("encode %s: %w", name, err)
 	}
-	if bytes.Equal(before, after) {
+	if bytes.Equal(before, after) && old.keptIn == "" {
 		return false, nil
 	}
 
+	if string(after) == "null" {
+		after = []byte("{}") // a nil map that replaces a damaged document
+	}
 	data, err := format.MarshalIndent(json.RawMessage(after))
 	if err != nil {
 		return false, fmt.Errorf("encode %s: %w", name, err)
 	}
-	_, err = s.writeIfMatch(ctx, name, data, etag)
+	_, err = s.writeIfMatch(ctx, name, data, old.etag)
 	return errors.Is(err, fs.ErrExist), err
 }
 
-// readDocument returns a decoded document and its ETag. The ETag is empty if the document does not exist.
-func readDocument[T any](ctx context.Context, s *Store, name string) (value T, etag string, err error) {
+// A storedVersion is a document as it was read from S3. It is zero if the document does not exist.
+type storedVersion struct {
+	data []byte
+	etag string
+	// keptIn is the key of the copy of a damaged document, or "".
+	keptIn string
+}
+
+// readDocument returns a decoded document. If that is damaged, it returns the version beside the error.
+func readDocument[T any](ctx context.Context, s *Store, name string) (value T, version storedVersion, err error) {
 	var zero T
-	data, etag, err := s.notes.Get(ctx, s.prefix+name)
+	version.data, version.etag, err = s.notes.Get(ctx, s.prefix+name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return zero, "", nil
+		return zero, storedVersion{}, nil
 	}
 	if err != nil {
-		return zero, "", err
+		return zero, storedVersion{}, err
 	}
 
-	err = format.Unmarshal(s.path(name), data, &value)
-	if format.IsTooNew(err) {
-		return zero, "", err
+	if err := format.Unmarshal(s.path(name), version.data, &value); err != nil {
+		return zero, version, err
 	}
-	if err != nil {
-		return zero, "", fmt.Errorf("%s in the state store is damaged; restore an earlier version of the object, or delete it: %w",
-			s.path(name), err)
+	return value, version, nil
+}
+
+// readOrKeepAside is like readDocument, but copies a damaged document and returns the zero value for it.
+func readOrKeepAside[T any](ctx context.Context, s *Store, name string) (T, storedVersion, error) {
+	value, version, err := readDocument[T](ctx, s, name)
+	if format.IsDamaged(err) {
+		version.keptIn, err = s.keepAside(ctx, name, version.data)
 	}
-	return value, etag, nil
+	return value, version, err
+}
+
+func (s *Store) keepAside(ctx context.Context, name string, data []byte) (key string, err error) {
+	return kopsstore.Note{Notes: s.notes, Key: s.prefix + name}.KeepAside(ctx, data)
 }
 
 // writeIfMatch writes a document and returns its new ETag. It fails with [fs.ErrExist] if the document no longer has the given

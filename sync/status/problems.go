@@ -92,8 +92,11 @@ func (s Status) listProblems() []problem {
 	}
 
 	for _, c := range s.Notices {
-		if c.Code == condition.CodeCertificatesExpire {
+		switch {
+		case c.Code == condition.CodeCertificatesExpire:
 			problems = append(problems, problem{kind: EventWarning, source: sourceAge, why: c})
+		case c.Is(condition.DocumentDamaged, condition.AnnotationDamaged):
+			problems = append(problems, problem{kind: EventWarning, source: sourceStep, why: c})
 		}
 	}
 

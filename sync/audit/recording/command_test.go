@@ -61,8 +61,7 @@ func TestTheServiceAuditsACommandThatWasKilled(t *testing.T) {
 
 	// A service starts later.
 	spool := statetest.Document(t, filepath.Join(t.TempDir(), "audit.json"))
-	auditLog, err := audit.Open(audit.Config{State: spool})
-	check(err)
+	auditLog := audit.Open(audit.Config{State: spool})
 	pause, err := store.PauseState(ctx)
 	check(err)
 
@@ -71,7 +70,7 @@ func TestTheServiceAuditsACommandThatWasKilled(t *testing.T) {
 	check(appender.AppendCommands(ctx, store, cluster.Name, head, pause.NewestRecord))
 
 	var queued struct{ Backlog []audit.Record }
-	check(spool.Load(&queued))
+	state.Load(spool, &queued)
 
 	var got []string
 	for _, record := range queued.Backlog {
@@ -107,19 +106,14 @@ func TestDroppedPausesAreAudited(t *testing.T) {
 	}
 
 	spool := statetest.Document(t, filepath.Join(t.TempDir(), "audit.json"))
-	auditLog, err := audit.Open(audit.Config{State: spool})
-	if err != nil {
-		t.Fatal(err)
-	}
+	auditLog := audit.Open(audit.Config{State: spool})
 	appender := NewAppender(auditLog, nil, slog.New(slog.DiscardHandler))
 	if err := appender.AppendPauses(ctx, store, "ha", strings.Repeat("a", 40), pause.Unaudited[:1]); err != nil {
 		t.Fatal(err)
 	}
 
 	var queued struct{ Backlog []audit.Record }
-	if err := spool.Load(&queued); err != nil {
-		t.Fatal(err)
-	}
+	state.Load(spool, &queued)
 	if got, want := queued.Backlog[0].Reason, "(the 3 pauses and resumes before this one were dropped) pause incident 3"; got != want {
 		t.Errorf("reason = %q, want %q", got, want)
 	}

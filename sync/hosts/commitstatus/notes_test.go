@@ -128,10 +128,7 @@ quorate/apply/ha: success: converged (2026-03-01T12:00:00Z)
 
 func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 	u := newUpstream(t)
-	p, err := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
 	movedDir := u.dir + ".away"
 	if err := os.Rename(u.dir, movedDir); err != nil {
 		t.Fatal(err)
@@ -152,10 +149,7 @@ func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 func TestTheStatusesOfManyClustersShareANotesCommit(t *testing.T) {
 	u := newUpstream(t)
 	synctest.Test(t, func(t *testing.T) {
-		spool, err := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
-		if err != nil {
-			t.Fatal(err)
-		}
+		spool := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
 		spool.Window = batch.NewWindow()
 		for _, state := range []commitstatus.State{commitstatus.Pending, commitstatus.Success} {
 			for i := range 300 {

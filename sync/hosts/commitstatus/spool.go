@@ -64,11 +64,9 @@ const (
 
 // NewSpool returns a Spool that posts to next and stores its entries in doc, starting with those already there. The number of
 // entries is bounded, however long the history is.
-func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
+func NewSpool(doc *state.Document, next Poster) *Spool {
 	var all []entry
-	if err := doc.Load(&all); err != nil {
-		return nil, fmt.Errorf("load the queue of commit statuses: %w", err)
-	}
+	state.Load(doc, &all)
 
 	s := &Spool{
 		doc:         doc,
@@ -83,7 +81,7 @@ func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 	for _, e := range all {
 		s.setEntry(e.key(), e)
 	}
-	return s, nil
+	return s
 }
 
 // Pending returns the latest statuses that are in state Pending, posted or not, oldest first. The service replaces them with a

@@ -17,11 +17,7 @@ import (
 
 func newSpool(t *testing.T, dir string, next Poster) *Spool {
 	t.Helper()
-	s, err := NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), next)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
+	return NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), next)
 }
 
 func TestAStatusSurvivesAnUnreachableRemoteAndARestart(t *testing.T) {

@@ -142,11 +142,7 @@ func testStatusTransitions(t *testing.T, g fixture) {
 // newSpool wraps the host in a spool, as the service does. The spool keeps its state in dir.
 func newSpool(t *testing.T, h host.Host, dir string) *commitstatus.Spool {
 	t.Helper()
-	spool, err := commitstatus.NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), h)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return spool
+	return commitstatus.NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), h)
 }
 
 func testDuplicateStatus(t *testing.T, g fixture) {

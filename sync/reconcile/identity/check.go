@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/state"
@@ -121,7 +122,7 @@ func (k *Checker) loadIdentities(
 
 	known, err = k.loadRecord(ctx, cluster, observed)
 	if err != nil {
-		return record{}, Identity{}, fmt.Errorf("read the recorded identity of %s: %w", cluster.Name, err)
+		return record{}, observed, fmt.Errorf("read the recorded identity of %s: %w", cluster.Name, err)
 	}
 	return known, observed, nil
 }
@@ -130,8 +131,9 @@ func (k *Checker) loadIdentities(
 // account or region. intact reports whether it may be repaired: it has all its recorded etcd volumes, and its deletion has not
 // started.
 func (k *Checker) Verify(ctx context.Context, cluster desired.Cluster, state actual.State) (intact bool, err error) {
+	// A damaged record fails the plan. For a repair it counts as lost.
 	known, observed, err := k.loadIdentities(ctx, cluster, state)
-	if err != nil {
+	if err != nil && !format.IsDamaged(err) {
 		return false, err
 	}
 	if err := checkAccountAndRegion(cluster.Name, known.Identity, observed); err != nil {

@@ -170,7 +170,7 @@ func TestCheckComparesAWSWithTheRecordedIdentity(t *testing.T) {
 		"the VPC is said to be lost, and is not":             {func(f *fixture) { f.confirmedLost = []string{"vpc-1"} }, ""},
 		"the VPC is said to be lost, and is only not listed": {func(f *fixture) { f.listed, f.confirmedLost = nil, []string{"vpc-1"} }, "vpc-1 exists, but AWS does not list it"},
 		"the store of another cluster of this name":          {func(f *fixture) { f.addResource(vpcRef(), "vpc-2") }, "the cluster is in vpc-1, not in vpc-2"},
-		"what is known was damaged":                          {func(f *fixture) { f.write(f.storePath(".quorate/"+f.cluster.Name+"/identity.json"), "{") }, "is damaged; restore"},
+		"what is known was damaged":                          {func(f *fixture) { f.write(f.storePath(".quorate/"+f.cluster.Name+"/identity.json"), "{") }, "is damaged: unexpected end of JSON input; restore"},
 	} {
 		t.Run(scenario, func(t *testing.T) {
 			f := newFixture(t)
@@ -282,7 +282,7 @@ func TestRequestedDeletionIsNotReportedAsALoss(t *testing.T) {
 	}
 	f.expect("")
 	data, err := os.ReadFile(f.storePath(".quorate/" + f.cluster.Name + "/identity.json"))
-	if d := cmp.Diff("{\n  \"formatVersion\": 1\n}\n", string(data)); d != "" || err != nil {
+	if d := cmp.Diff("{\n  \"formatVersion\": 2\n}\n", string(data)); d != "" || err != nil {
 		t.Errorf("error = %v; identity record of the deleted cluster (-want +got):\n%s", err, d)
 	}
 	f.account, f.cluster.Policy.Deletion = "222222222222", false // the name can be reused in another account

@@ -2,7 +2,6 @@ package identity
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -22,12 +21,10 @@ type Registry struct {
 }
 
 // OpenRegistry loads the saved claims.
-func OpenRegistry(doc *state.Document) (*Registry, error) {
+func OpenRegistry(doc *state.Document) *Registry {
 	r := &Registry{doc: doc, clusters: map[string]desired.Claims{}}
-	if err := doc.Load(&r.clusters); err != nil {
-		return nil, fmt.Errorf("load the claims of clusters: %w", err)
-	}
-	return r, nil
+	state.Load(doc, &r.clusters)
+	return r
 }
 
 // List returns the claims of all clusters, sorted by cluster name.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/clock"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/watchdog"
 )
 
@@ -48,6 +49,8 @@ type Object interface {
 	// Write replaces the version with the given tag, or creates the object if tag is empty. It returns [fs.ErrExist] if the
 	// object has changed in the meantime.
 	Write(ctx context.Context, data []byte, tag string) (newTag string, err error)
+	// KeepAside stores a copy of damaged content, before that is replaced.
+	KeepAside(ctx context.Context, data []byte) (key string, err error)
 }
 
 // A Claim is a request for a lease.
@@ -140,7 +143,7 @@ func (l *Lease) acquire(ctx context.Context) error {
 	var lastTag string
 	var unchangedSince time.Time
 	for {
-		current, tag, err := readRecord(ctx, l.object)
+		current, tag, err := l.readOrKeepAside(ctx)
 		if err != nil {
 			return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, err)
 		}
@@ -176,6 +179,22 @@ func (l *Lease) acquire(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// readOrKeepAside reads the lease. For a damaged one it keeps a copy, and returns the record of an unknown holder, which expires like
+// any other. Otherwise one damaged object would stop the repairs of a cluster, or those of all clusters, until an operator removed it.
+func (l *Lease) readOrKeepAside(ctx context.Context) (Record, string, error) {
+	data, tag, err := l.object.Read(ctx)
+	record, err := decodeRecord(data, err)
+	if !format.IsDamaged(err) {
+		return record, tag, err
+	}
+
+	key, err := l.object.KeepAside(ctx, data)
+	if err != nil {
+		return Record{}, "", err
+	}
+	return Record{ID: key, Holder: Holder{Service: "the unknown writer of " + key}, Seconds: l.claim.Duration.Seconds()}, tag, nil
 }
 
 // chooseBindingRecord returns the last record if the lease has been deleted since. Its holder goes on until its next renewal
@@ -284,7 +303,7 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 
 		tag, err := l.object.Write(ctx, next.marshal(), tag)
 		if errors.Is(err, fs.ErrExist) {
-			current, currentTag, readErr := readRecord(ctx, l.object)
+			current, currentTag, readErr := l.readOrKeepAside(ctx)
 			switch {
 			case readErr != nil:
 				return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, readErr)

@@ -19,6 +19,7 @@ type fakeObject struct {
 	data            []byte
 	writes          int
 	unavailable     bool
+	copies          []string
 	responsesToLose int // how many of the next writes succeed but return an error
 }
 
@@ -41,6 +42,13 @@ func (s *fakeObject) Read(context.Context) ([]byte, string, error) {
 		return nil, "", fs.ErrNotExist
 	}
 	return s.data, s.tag(), nil
+}
+
+func (s *fakeObject) KeepAside(_ context.Context, data []byte) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.copies = append(s.copies, string(data))
+	return "copy", nil
 }
 
 func (s *fakeObject) Write(_ context.Context, data []byte, tag string) (string, error) {

@@ -78,27 +78,22 @@ func (e *HeldError) Is(target error) bool { return target == ErrHeld }
 
 // Observe reads a lease without changing it. A lease that was never taken is reported as free.
 func Observe(ctx context.Context, object Object) (Record, error) {
-	record, _, err := readRecord(ctx, object)
-	return record, err
+	data, _, err := object.Read(ctx)
+	return decodeRecord(data, err)
 }
 
-// readRecord returns the lease's record and its tag. A missing object yields a free record and an empty tag.
-func readRecord(ctx context.Context, object Object) (Record, string, error) {
-	data, tag, err := object.Read(ctx)
-	if errors.Is(err, fs.ErrNotExist) {
-		return Record{Released: true, Settled: true}, "", nil
+// decodeRecord returns the record in the result of [Object.Read]. That of a missing object is free.
+func decodeRecord(data []byte, readErr error) (Record, error) {
+	if errors.Is(readErr, fs.ErrNotExist) {
+		return Record{Released: true, Settled: true}, nil
 	}
-	if err != nil {
-		return Record{}, "", err
+	if readErr != nil {
+		return Record{}, readErr
 	}
 
 	record := Record{Seconds: DefaultDuration.Seconds()}
-	err = format.Unmarshal("the lease", data, &record)
-	if format.IsTooNew(err) {
-		return Record{}, "", err
+	if err := format.Unmarshal("the lease", data, &record); err != nil {
+		return Record{}, err
 	}
-	if err != nil {
-		return Record{}, "", fmt.Errorf("it is damaged; remove it when no service works on the cluster: %w", err)
-	}
-	return record, tag, nil
+	return record, nil
 }

@@ -97,17 +97,33 @@ func TestNoSettleWaitAfterTheOldLeaderLeaseExpired(t *testing.T) {
 	}
 }
 
-func TestALeaseIsNotOverwrittenIfItIsDamagedOrTheWaitIsCancelled(t *testing.T) {
-	for stored, wantErr := range map[string]string{``: "damaged", `{"id":`: "damaged", `{"seconds":120}`: "deadline"} {
+func TestALeaseIsNotOverwrittenIfTheWaitIsCancelled(t *testing.T) {
+	for _, stored := range []string{``, `{"id":`, `{"seconds":120}`} {
 		synctest.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), DefaultDuration-time.Second)
 			defer cancel()
 			object := &fakeObject{data: []byte(stored)}
-			if _, err := Acquire(ctx, object, newClaim(1, 0)); err == nil || !strings.Contains(err.Error(), wantErr) || object.writes > 0 {
-				t.Errorf("%q: got %d writes and error %v, want no writes and a matching error", stored, object.writes, err)
+			if _, err := Acquire(ctx, object, newClaim(1, 0)); err == nil || !strings.Contains(err.Error(), "deadline") || object.writes > 0 {
+				t.Errorf("%q: got %d writes and error %v, want no writes and a deadline", stored, object.writes, err)
 			}
 		})
 	}
+}
+
+func TestADamagedLeaseIsKeptAsideAndExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const damaged = `{"id":`
+		object := &fakeObject{data: []byte(damaged)}
+		held, err := Acquire(t.Context(), object, newClaim(1, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		release(t, held)
+
+		if len(object.copies) == 0 || object.copies[0] != damaged {
+			t.Errorf("the copies are %q, want %q", object.copies, damaged)
+		}
+	})
 }
 
 // unreliable returns an object that drops a third of the writes, and loses the responses to another third.

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/state"
 )
@@ -47,8 +48,8 @@ func (s Stored) PauseReason(annotation string) string {
 	return s.Pause.String() + "; quorate.dev/paused: " + annotation
 }
 
-// Load reads the cluster's accepted settings, its restore log and its pause. Beside an error, it still returns the settings if it
-// could read them, because they say how to reach the cluster.
+// Load reads the cluster's accepted settings, its restore log and its pause. Beside an error, it still returns what it could
+// read, because the settings say how to reach the cluster, and a repair needs no more.
 //
 // Unless checker is nil, Load fails if the manifests use a store, name or resource that belongs to another cluster. The caller must
 // then read nothing else from the stores that they name.
@@ -83,11 +84,15 @@ func (open Store) Load(ctx context.Context, cluster desired.Cluster, checker *id
 	}
 	panicErr := awsapi.RunConcurrently(readSettings, readRestores, readPause)
 
-	// Only the first error is returned, because they usually share a cause.
-	if err := cmp.Or(settingsErr, restoresErr, pauseErr); err != nil {
-		return Stored{Accepted: stored.Accepted}, err
+	// Only one error is returned, because they usually share a cause. Damage comes last, because it alone does not stop repairs.
+	var damage error
+	for _, err := range []error{settingsErr, restoresErr, pauseErr, panicErr} {
+		if err != nil && !format.IsDamaged(err) {
+			return Stored{Accepted: stored.Accepted}, err
+		}
+		damage = cmp.Or(damage, err)
 	}
-	return stored, panicErr
+	return stored, damage
 }
 
 // AcceptedSettings reads the settings of the last manifests that were allowed to proceed. found is false if Quorate has never

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // A RenderCache is the local cache of kops's output. The active replica of the service copies a cluster's part of it to the state
@@ -36,7 +37,12 @@ func (open Store) ImportRendering(ctx context.Context, cluster desired.Cluster, 
 
 // ExportRendering copies the cluster's part of the cache to the state store, unless that already has the given revision.
 func (open Store) ExportRendering(ctx context.Context, cluster desired.Cluster, cache RenderCache, revision string) error {
-	return update(ctx, open, cluster, renderingDocument, func(stored *storedRendering) error {
+	store, err := open(ctx, cluster)
+	if err != nil {
+		return fmt.Errorf("open the state store: %w", err)
+	}
+
+	return state.UpdateOrReplace(ctx, store, renderingDocument, func(stored *storedRendering) error {
 		if stored.Revision == revision {
 			return nil
 		}

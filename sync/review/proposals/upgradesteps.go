@@ -30,12 +30,10 @@ type UpgradeSteps struct {
 }
 
 // OpenUpgradeSteps loads the saved steps.
-func OpenUpgradeSteps(doc *state.Document) (*UpgradeSteps, error) {
+func OpenUpgradeSteps(doc *state.Document) *UpgradeSteps {
 	s := &UpgradeSteps{doc: doc}
-	if err := doc.Load(&s.upgrades); err != nil {
-		return nil, fmt.Errorf("load the reviewed upgrade steps: %w", err)
-	}
-	return s, nil
+	state.Load(doc, &s.upgrades)
+	return s
 }
 
 // save records the steps of the manifests with the given digest, and uploads them to the state store.

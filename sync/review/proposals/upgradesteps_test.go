@@ -11,13 +11,11 @@ import (
 
 func TestUpgradeStepsSurviveARestart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "upgrade-steps.json")
-	s, err := OpenUpgradeSteps(statetest.Document(t, file))
-	if err != nil || s.save("reviewed", map[int]string{34: "1.34.4"}) != nil {
-		t.Fatal("cannot save", err)
-	}
-	if s, err = OpenUpgradeSteps(statetest.Document(t, file)); err != nil {
+	if err := OpenUpgradeSteps(statetest.Document(t, file)).save("reviewed", map[int]string{34: "1.34.4"}); err != nil {
 		t.Fatal(err)
 	}
+
+	s := OpenUpgradeSteps(statetest.Document(t, file))
 	for digest, want := range map[string]string{"reviewed": "1.34.4", "other": ""} {
 		if got := s.AddTo(desired.Cluster{SpecDigest: digest}).ReviewedSteps[34]; got != want {
 			t.Errorf("%s: the step is %q, want %q", digest, got, want)

@@ -8,7 +8,7 @@ package notify
 import (
 	"cmp"
 	"fmt"
-	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
@@ -70,23 +70,21 @@ type savedState struct {
 	Environments map[string]string `json:"environments"`
 }
 
-// loadState reads the state that an earlier process saved. It discards a damaged document, so notifications may be repeated.
-func loadState(doc *state.Document, log *slog.Logger) savedState {
-	empty := savedState{
+// loadState reads the state that an earlier process saved.
+func loadState(doc *state.Document) savedState {
+	saved := savedState{
 		Clusters:     map[string]status.Incidents{},
 		Outbox:       map[string][]queuedNotice{},
 		Problems:     map[string][]Notice{},
 		Environments: map[string]string{},
 	}
 
-	var saved savedState
-	if err := doc.Load(&saved); err != nil {
-		log.Warn("cannot read the saved notifications; some may be repeated or lost", "error", err)
-		return empty
-	}
-	if saved.Clusters == nil || saved.Outbox == nil || saved.Problems == nil || saved.Environments == nil {
-		return empty
-	}
+	var stored savedState
+	state.Load(doc, &stored)
+	maps.Copy(saved.Clusters, stored.Clusters)
+	maps.Copy(saved.Outbox, stored.Outbox)
+	maps.Copy(saved.Problems, stored.Problems)
+	maps.Copy(saved.Environments, stored.Environments)
 	return saved
 }
 

@@ -80,7 +80,7 @@ func New(cfg Config) *Notifier {
 		cfg.Environment = func(string) (string, bool) { return "", true }
 	}
 
-	n := &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: loadState(cfg.State, cfg.Log), warned: map[string]bool{}}
+	n := &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: loadState(cfg.State), warned: map[string]bool{}}
 	n.currentRoutes()
 	return n
 }
