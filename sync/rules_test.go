@@ -365,7 +365,7 @@ func (e *scriptEnv) startService() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	e.stop, e.done = stop, make(chan struct{})
-	s := newController(withStandaloneDefaults(t, controllerConfig{
+	s := newController(withStandaloneDefaults(e.t, controllerConfig{
 		Repository: e, Poster: e, Auditor: e, Schedule: sched, Posted: &fakePoster{}, Promotion: progress, Log: slog.New(slog.DiscardHandler),
 		Backend: &fakeBackend{run: run, plan: plan, unenforced: condition.Of(condition.ApprovalsNeedHost)},
 	}))

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -157,6 +158,9 @@ func (p *Provider) newApplyConfig(ctx context.Context, cluster desired.Cluster, 
 // checkPause returns a [condition.WaitError] if the cluster is paused, or if its pause state cannot be read.
 func (a *Accounts) checkPause(ctx context.Context, cluster desired.Cluster) error {
 	pause, err := a.readPause(ctx, cluster)
+	if format.IsDamaged(err) { // it may hold a pause, and a pause stops no repair
+		return condition.WaitIdle(condition.Of(condition.Paused, "why", err, "cluster", cluster.Name))
+	}
 	if err != nil {
 		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awscall.Explain(err)))
 	}

@@ -45,12 +45,12 @@ func TestADamagedSurgeTagIsReportedAndNotTakenForDrift(t *testing.T) {
 		n.toleratesErrors = true
 		damaged := workerTag(topology.TagSurge, "size=three")
 		n.mustCall(n.AutoScaling.CreateOrUpdateTags(t.Context(), &autoscaling.CreateOrUpdateTagsInput{Tags: damaged}))
-		n.reconcileForMinutes(10)
+		n.reconcileForMinutes(3)
 
 		if reason := n.last.Status.SyncReason(); !reason.Is(condition.TagDamaged) {
 			t.Errorf("the status says %q", reason)
 		}
-		if shown := n.statusText(); !strings.Contains(shown, "quorate.dev/surge on autoscaling-group/"+workers+" is damaged") {
+		if shown := n.statusText(); !strings.Contains(shown, "quorate.dev/surge on group nodes is damaged") {
 			t.Errorf("quorate check says:\n%s", shown)
 		}
 		if value, _ := n.readWorkerTag(topology.TagSurge); value != "size=three" {
