@@ -137,8 +137,15 @@ func (s *groupState) sortOldInstances() {
 		oldPerZone[inst.Zone] += boolToInt(!inst.Draining)
 	}
 
+	// A detached instance goes last, as in kops, unless Auto Scaling has deregistered it from load balancers that others serve. Say an
+	// interrupted kops rolling-update has detached 1 of 2 workers. It and its successor have used up the surge, and only the successor
+	// and the other old worker are targets. The gate would keep that one for ever.
+	hasTargets := slices.ContainsFunc(s.Instances, func(inst Instance) bool { return inst.Targets > 0 })
+	isDeregistered := func(inst Instance) bool { return hasTargets && inst.Detached && inst.Targets == 0 && !inst.Blocked }
+
 	slices.SortFunc(s.old, func(a, b Instance) int {
 		return cmp.Or(
+			cmp.Compare(boolToInt(isDeregistered(b)), boolToInt(isDeregistered(a))),
 			compareDrainOrder(a, b),
 			cmp.Compare(oldPerZone[b.Zone], oldPerZone[a.Zone]),
 			cmp.Compare(s.perZone[a.Zone], s.perZone[b.Zone]),

@@ -537,3 +537,20 @@ func listEnding(group Group) (ids []string) {
 	}
 	return ids
 }
+
+func TestADetachedInstanceGoesFirstIfItHasLeftTheLoadBalancers(t *testing.T) {
+	for targets, want := range map[int]string{0: "member", 1: "detached"} {
+		batch := Next(Group{
+			Desired:  2,
+			Settings: topology.RollingUpdate{MaxSurge: topology.Count{N: 1}},
+			Instances: []Instance{
+				{ID: "member", Old: true, Ready: true, Targets: targets},
+				{ID: "detached", Old: true, Ready: true, Detached: true},
+				{ID: "new", Ready: true, Targets: targets},
+			},
+		})
+		if len(batch.Start) != 1 || batch.Start[0] != want {
+			t.Errorf("with %d load balancers, %v begin to drain, want %s", targets, batch.Start, want)
+		}
+	}
+}

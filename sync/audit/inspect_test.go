@@ -316,7 +316,7 @@ func TestOnlyTheStartOfALogMayBeUnsigned(t *testing.T) {
 	files := map[string][]byte{}
 	previous := ""
 	for i, isSigned := range []bool{false, false, true, false} {
-		record := Record{Format: Format, Cluster: "ha", Sequence: i + 1, Previous: previous}
+		record := Record{Format: Format, Cluster: "ha", Sequence: i + 1, Previous: previous, Rollout: "r"}
 		if isSigned {
 			record, _ = newSigner("secret").sign(record)
 		}
@@ -333,6 +333,10 @@ func TestOnlyTheStartOfALogMayBeUnsigned(t *testing.T) {
 	const want = "record 4 of ha is forged or was edited: it has no valid signature"
 	if len(v.findings) != 1 || v.findings[0].Text != want {
 		t.Errorf("findings = %v, want only %q", v.findings, want)
+	}
+
+	if entries := (Trail{Files: files}).Entries(); len(entries) != 2 || len(entries[0].Reconciles) != 3 {
+		t.Errorf("entries = %+v, want one rollout with three reconciles, and the forged record", entries)
 	}
 
 	const caveat = "no key proves who wrote record 1 of ha and 1 more, with which the log begins unsigned"

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -63,6 +64,7 @@ func groupRecords(chain []hashedRecord) []Entry {
 
 	var entries []Entry
 	var origin provenance
+	var firstSigner string
 	for _, record := range chain {
 		if record.data == nil {
 			continue // Verify reports the damage
@@ -74,7 +76,12 @@ func groupRecords(chain []hashedRecord) []Entry {
 			continue
 		}
 
-		key := rolloutKey{rollout: record.Rollout, signer: record.Signer}
+		// The first service that signs continues the rollouts of the log's unsigned start.
+		firstSigner = cmp.Or(firstSigner, record.Signer)
+		key := rolloutKey{rollout: record.Rollout}
+		if record.Signer != firstSigner {
+			key.signer = record.Signer
+		}
 		if i, found := newest[key]; !found || !entries[i].accepts(record.Record) {
 			newest[key] = len(entries)
 			entries = append(entries, Entry{})
