@@ -71,7 +71,7 @@ func (w *world) registerTargets(in targetsInput) (none, error) {
 
 func (w *world) checkRegistration(g *targetGroup, t targetXML) error {
 	if g.TargetType == "ip" {
-		if a, err := netip.ParseAddr(t.ID); err != nil || !a.IsPrivate() {
+		if a, err := netip.ParseAddr(t.ID); err != nil || !a.IsPrivate() && !w.isInVPC(g.VPCID, a) {
 			return refuse("InvalidTarget", "The IP address '%s' is not a valid IPv4 address of a target", t.ID)
 		}
 		return nil

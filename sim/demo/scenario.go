@@ -30,8 +30,9 @@ type Config struct {
 	Manifest []byte
 	// Serve runs the service until its context ends.
 	Serve func(ctx context.Context, d ServiceConfig) error
-	// Plan observes AWS and plans the cluster, independently of the service.
-	Plan func(ctx context.Context, c desired.Cluster) (planning.Planned, error)
+	// Plan observes AWS and plans the cluster, independently of the service. Without the proxy, it would probe the instances'
+	// addresses on the real network.
+	Plan func(ctx context.Context, proxy string, c desired.Cluster) (planning.Planned, error)
 	// Stay keeps the environment running after the last step, until the context ends.
 	Stay bool
 }
@@ -209,7 +210,7 @@ func (d *runner) runFinalCheck(ctx context.Context, c desired.Cluster, manifest 
 	// The manifest has changed during the demo, so plan with its latest version.
 	files := []desired.File{{Name: manifestPath, Data: []byte(manifest)}}
 	clusters, _ := desired.Build(files)
-	planned, err := d.cfg.Plan(ctx, clusters[0])
+	planned, err := d.cfg.Plan(ctx, d.env.proxy, clusters[0])
 	if err != nil {
 		return Summary{}, err
 	}

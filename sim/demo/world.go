@@ -115,7 +115,7 @@ func (e *environment) start() error {
 
 // startProxy gives the service its route to the cluster. A dialer would not do, because client-go ignores it for port forwarding.
 func (e *environment) startProxy() error {
-	address, stop, err := socks.Listen("127.0.0.1:0", simnet.CloseEtcdPorts(e.dial))
+	address, stop, err := socks.Listen("127.0.0.1:0", simnet.CloseEtcdPorts(e.region.DialContext))
 	if err != nil {
 		return err
 	}
@@ -123,16 +123,6 @@ func (e *environment) startProxy() error {
 	e.proxy = "socks5://" + address
 	e.closers = append(e.closers, stop)
 	return nil
-}
-
-// dial connects the service to a simulated address or to the DNS name of a load balancer.
-func (e *environment) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if host, port, err := net.SplitHostPort(address); err == nil {
-		if found := e.region.LookupHost(host); len(found) > 0 {
-			address = net.JoinHostPort(found[0].String(), port)
-		}
-	}
-	return e.network.DialContext(ctx, network, address)
 }
 
 // close stops everything in reverse order of creation.

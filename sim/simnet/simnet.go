@@ -1,12 +1,13 @@
-// Package simnet maps the private addresses of the simulated region to loopback addresses.
+// Package simnet maps the addresses of the simulated region to loopback addresses.
 //
 // Simulated instances and load balancers have VPC addresses, which are not reachable on the local computer. They listen on
 // loopback instead: 172.20.1.5 is at 127.20.1.5. Code that dials a simulated address is given this package's dialer, so the
-// product needs no knowledge of the mapping. Start with [Network].
+// product needs no knowledge of the mapping. That dialer never leaves this host. Start with [Network].
 package simnet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -15,23 +16,31 @@ import (
 // privilegedPortOffset is added to ports below 1024, which an unprivileged user cannot bind.
 const privilegedPortOffset = 10000
 
+// ErrNotSimulated is the cause of a refused connection to an address or a name outside the simulation.
+var ErrNotSimulated = errors.New("it is not part of the simulated region")
+
 // Network maps simulated addresses to loopback addresses.
 //
 // The zero value keeps the second octet, so that the VPCs 172.20.0.0/16 and 172.21.0.0/16 do not overlap. A non-zero Octet
 // replaces it, so that concurrent test processes do not collide. Such a network holds only one /16.
 type Network struct {
 	Octet byte
-	// Real disables the mapping. It is set if this process can reach the addresses of instances directly.
+	// Real disables the mapping. Set it only in a network namespace that has the instances and no route to any other host.
 	Real bool
 }
 
-// Addr returns the loopback address and port for a simulated one. Anything other than a private IPv4 address (10/8, 172.16/12,
-// 192.168/16) is outside the simulation, and is returned unchanged.
+// Addr returns the loopback address and port for a simulated one, or the zero value if no instance can have that address.
+//
+// AWS allows a VPC to have a public range. Those addresses are mapped too, or the simulator would call their real owners.
 func (n Network) Addr(simulated netip.AddrPort) netip.AddrPort {
 	ip := simulated.Addr().Unmap()
-	if n.Real || !ip.Is4() || !ip.IsPrivate() {
+	if !ip.Is4() || !ip.IsGlobalUnicast() {
+		return netip.AddrPort{}
+	}
+	if n.Real {
 		return simulated
 	}
+
 	octets := ip.As4()
 	octets[0] = 127
 	if n.Octet != 0 {
@@ -48,25 +57,28 @@ func mapPort(p uint16) uint16 {
 	return p
 }
 
-// DialContext connects to a simulated address, such as "172.20.1.5:443". Host names and addresses outside the simulation are
-// dialed unchanged. It has the signature of net.Dialer.DialContext, so that clients such as http.Transport can use it.
+// DialContext connects to a simulated address, such as "172.20.1.5:443". It resolves no name, and returns [ErrNotSimulated] for
+// whatever [Network.Addr] does not map. It has the signature of net.Dialer.DialContext, so that http.Transport can use it.
 func (n Network) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	var d net.Dialer
-	return d.DialContext(ctx, network, n.translate(address))
-}
-
-func (n Network) translate(address string) string {
-	simulated, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return address // a host name
+	simulated, _ := netip.ParseAddrPort(address) // a host name gives the zero value, which is not mapped
+	local := n.Addr(simulated)
+	if !local.IsValid() {
+		return nil, fmt.Errorf("connect to %s: %w", address, ErrNotSimulated)
 	}
-	return n.Addr(simulated).String()
+
+	var d net.Dialer
+	return d.DialContext(ctx, network, local.String())
 }
 
 // Listen listens for TCP connections to the simulated address.
 func (n Network) Listen(ctx context.Context, simulated netip.AddrPort) (net.Listener, error) {
+	local := n.Addr(simulated)
+	if !local.IsValid() {
+		return nil, fmt.Errorf("listen for %s: %w", simulated, ErrNotSimulated)
+	}
+
 	var c net.ListenConfig
-	l, err := c.Listen(ctx, "tcp", n.Addr(simulated).String())
+	l, err := c.Listen(ctx, "tcp", local.String())
 	if err != nil {
 		return nil, fmt.Errorf("listen for %s: %w", simulated, err)
 	}

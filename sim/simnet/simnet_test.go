@@ -1,9 +1,12 @@
 package simnet_test
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/sim/simnet"
@@ -22,9 +25,8 @@ func TestAddrMapsSimulatedAddressesToLoopback(t *testing.T) {
 		{"any port stays any port", 0, "172.20.1.5:0", "127.20.1.5:0"},
 		{"10/8 is simulated too", 0, "10.1.2.3:80", "127.1.2.3:10080"},
 		{"an IPv4 address in IPv6 dress is the same address", 0, "[::ffff:172.20.1.5]:4001", "127.20.1.5:4001"},
-		{"loopback is itself", 7, "127.0.0.1:80", "127.0.0.1:80"},
-		{"public addresses are outside", 7, "52.1.2.3:443", "52.1.2.3:443"},
-		{"IPv6 is outside", 7, "[2600::1]:443", "[2600::1]:443"},
+		{"a VPC may have a public range", 7, "192.0.2.7:443", "127.7.2.7:10443"},
+		{"or the shared range of carriers", 0, "100.64.1.5:4001", "127.64.1.5:4001"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := simnet.Network{Octet: c.octet}.Addr(netip.MustParseAddrPort(c.simulated))
@@ -32,6 +34,21 @@ func TestAddrMapsSimulatedAddressesToLoopback(t *testing.T) {
 				t.Errorf("Addr(%s) = %s, want %s", c.simulated, got, c.want)
 			}
 		})
+	}
+}
+
+func TestDialerRefusesWhatNoInstanceCanBe(t *testing.T) {
+	// A canceled context keeps a dialer that lacks the guard from sending anything.
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	for _, n := range []simnet.Network{{}, {Octet: 7}, {Real: true}} {
+		for _, address := range []string{"host.invalid:443", "localhost:80", ":80", "0.0.0.0:80", "127.0.0.1:80", "[::1]:80", "[2001:db8::1]:443"} {
+			_, err := n.DialContext(ctx, "tcp", address)
+			if !errors.Is(err, simnet.ErrNotSimulated) || !strings.Contains(err.Error(), address) {
+				t.Errorf("%+v: dial %s: %v, want a refusal that names it", n, address, err)
+			}
+		}
 	}
 }
 

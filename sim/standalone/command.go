@@ -53,7 +53,10 @@ A PUT replaces all faults later, so a zone that it does not name comes up again:
 	f.StringSliceVar(&s.Policies, "iam-policy", nil, "enforce the IAM policies in this file, as iam-policy prints them, and those of assumed roles; may be repeated (default: every caller may do everything)")
 	f.StringSliceVar(&s.Buckets, "bucket", []string{"state.example.com"}, "S3 bucket to create at startup, for use as a state store; may be repeated")
 	f.StringSliceVar(&s.Users, "user", nil, "IAM user to create, with its name as its access key ID; may be repeated (default: all keys belong to the user simulated)")
-	c.RunE = func(c *cobra.Command, _ []string) error { return s.Run(c.Context(), c.OutOrStdout()) }
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		s.Refusals = c.ErrOrStderr()
+		return s.Run(c.Context(), c.OutOrStdout())
+	}
 	return c
 }
 

@@ -10,7 +10,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,7 +18,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
@@ -36,6 +34,8 @@ type Simulation struct {
 	Listen, Socks string
 	// OpenEtcdPorts lets the proxy reach etcd, which kops's security groups do not allow.
 	OpenEtcdPorts bool
+	// Refusals gets a line for each destination outside the simulation that the proxy refuses. It may be nil.
+	Refusals io.Writer
 	// Region is the region's name. Account is the account ID; empty means 123456789012.
 	Region, Account string
 	// Dir is the folder for volumes; empty means a temporary folder.
@@ -180,24 +180,6 @@ func (s Simulation) enforcePolicies(region *awssim.Region) error {
 	return region.EnforceIAM(all)
 }
 
-// resolvingDialer returns a dial function for instances that also resolves the names of load balancers and DNS records.
-func resolvingDialer(region *awssim.Region, nodes *kopsnode.Nodes, instances simnet.Network) func(ctx context.Context, network, address string) (net.Conn, error) {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		if host, port, err := net.SplitHostPort(address); err == nil {
-			found := region.LookupHost(host)
-			if slices.Contains(found, netip.MustParseAddr(topology.PlaceholderIPv4)) {
-				if found = nodes.LookupHost(host); len(found) == 0 {
-					return nil, fmt.Errorf("%s has no address yet", host)
-				}
-			}
-			if len(found) > 0 {
-				address = net.JoinHostPort(found[0].String(), port)
-			}
-		}
-		return instances.DialContext(ctx, network, address)
-	}
-}
-
 // serve starts the server for the AWS APIs, the simulator's control paths and the kops assets. It also starts the proxy.
 func (s Simulation) serve(r *Running) error {
 	injector := &faultInjector{region: r.Region, nodes: r.Nodes, zones: s.Zones, blockTransfers: r.blockTransfers}
@@ -238,7 +220,7 @@ func (s Simulation) serve(r *Running) error {
 		return nil
 	}
 
-	dial := resolvingDialer(r.Region, r.Nodes, r.Network)
+	dial := reportRefusals(r.dial, s.Refusals)
 	if !s.OpenEtcdPorts {
 		dial = simnet.CloseEtcdPorts(dial)
 	}

@@ -169,6 +169,15 @@ func setUpScriptEnv(env *testscript.Env) error {
 	} {
 		env.Setenv(key, value)
 	}
+
+	// Without a proxy, a command that lacks --proxy would probe the simulated addresses and names on the real network.
+	proxy, stop, err := startProxyTo()
+	if err != nil {
+		return err
+	}
+	env.Defer(stop)
+	env.Setenv("QUORATE_PROXY", proxy)
+
 	// Concurrent scripts already fill the CPUs, so more threads per program only add scheduling overhead.
 	env.Setenv("GOMAXPROCS", "1")
 	env.Values[processesKey{}] = map[string]*process{}

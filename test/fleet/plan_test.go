@@ -97,6 +97,7 @@ func benchmarkPlan(b *testing.B, clusters int, out *column) {
 
 	env := []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "KOPS_STATE_STORE=s3://" + kopstest.Bucket, "QUORATE_CHECKSUM_HOSTS=" + host}
 	env = appendEnvironment(appendEnvironment(env, awsEnvironment(server.URL)), kopsEnvironment(server.URL))
+	env = append(env, "QUORATE_PROXY=socks5://127.0.0.1:1") // a closed port; a plan would otherwise probe the real network
 	name, manifest := f.Names[0], filepath.Join(b.TempDir(), "cluster.yaml")
 	check(b, os.WriteFile(manifest, []byte(f.git.manifests[name]), 0o600))
 

@@ -59,8 +59,8 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 			Serve: func(ctx context.Context, s demo.ServiceConfig) error {
 				return serveDemo(ctx, s, kops, log)
 			},
-			Plan: func(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
-				planner, err := access.New(access.Config{Environment: access.Environment{Renderer: kops}}).Planner(ctx, c) // shares no clients with the service
+			Plan: func(ctx context.Context, proxy string, c desired.Cluster) (planning.Planned, error) {
+				planner, err := access.New(access.Config{Proxy: proxy, Environment: access.Environment{Renderer: kops}}).Planner(ctx, c) // shares no clients with the service
 				if err != nil {
 					return planning.Planned{}, err
 				}
