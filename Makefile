@@ -64,12 +64,18 @@ test-all: ## Also run the linters, all scenarios and scripts, fleets, kops, etcd
 soak: ## Run long tests by name, as in ONLY='chaos whole-cluster'; without ONLY, list them
 	@hack/test.sh soak $(ONLY)
 
+# The linters run with all tags at once, and so leave out these files. Each only declares a constant or an empty stand-in, so go vet
+# takes it by itself. With its package, it would analyze all dependencies once more.
+UNLINTED = $(shell grep -rlE --include='*.go' --exclude-dir=bin '^//go:build (race|.*!(integration|soak|machines|pictures))' .)
+
 .PHONY: lint
 lint: export GOGC := 100# at 400 the linters would need 12 GB
 # Findings are cached with absolute paths, so checkouts must not share them.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/tools/lint-cache$(CURDIR)
-lint: $(LINTER) ## Run the linters in .golangci.yml
+lint: $(LINTER) ## Run the linters in .golangci.yml, over all build tags
 	$(LINTER) run ./...
+	for file in $(UNLINTED); do go vet $$file; done
+	GOOS=darwin go vet ./internal/sandbox
 	for module in hack/image hack/tools/firing; do (cd $$module && $(CURDIR)/$(LINTER) run ./...); done
 
 .PHONY: govulncheck
