@@ -167,11 +167,16 @@ LINUX := $(filter linux/%,$(PLATFORMS))
 PROGRAMS := $(PLATFORMS:%=dist/programs/%)
 
 .PHONY: $(PROGRAMS)
-$(PROGRAMS): dist/programs/%:
+$(PROGRAMS): dist/programs/%: bin/release/go-licenses
 	rm -rf $@
 	export CGO_ENABLED=0 GOOS=$(*D) GOARCH=$(*F) GOAMD64=v1 GOARM64=v8.0; \
 	go build -trimpath -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/ ./cmd/quorate $(if $(filter linux,$(*D)),./sim/cmd/quorate-sim); \
 	$(if $(filter darwin,$(*D)),GOTOOLCHAIN=go1.27.3) go build -C hack/tools/kops -trimpath -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/kops k8s.io/kops/cmd/kops
+	hack/release/licenses.sh $* $@-licenses.tar
+
+bin/release/go-licenses: hack/tools/licenses/go.mod hack/tools/licenses/go.sum
+	go build -C hack/tools/licenses -ldflags '-s -w' -o $(CURDIR)/$@ tool
+	touch $@
 
 # Every file in the image gets the commit's timestamp, so that the same commit always gives the same digest.
 .PHONY: image

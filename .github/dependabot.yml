@@ -29,6 +29,8 @@ updates:
         dependency-type: all
       - dependency-name: github.com/golangci/golangci-lint/v2
         dependency-type: all
+      - dependency-name: github.com/google/go-licenses/v2
+        dependency-type: all
       - dependency-name: github.com/goreleaser/nfpm/v2
         dependency-type: all
       - dependency-name: github.com/prometheus/prometheus

@@ -20,6 +20,8 @@ const (
 	// Program is the entry point. Kops is the default version of kops, which Program finds in its own directory.
 	Program = "/quorate"
 	Kops    = "/kops"
+	// Licenses is the directory with the licence notices of everything that is linked into the programs.
+	Licenses = "/usr/share/doc/quorate/licenses"
 	// State is the directory that must outlive the container. It is also the user's home directory.
 	State = "/var/lib/quorate"
 	// User is the UID and the GID. It is numeric, because Kubernetes cannot verify runAsNonRoot for a user name.
@@ -56,15 +58,22 @@ func (r Release) labels() map[string]string {
 // Binaries maps the path of each program in the image to the local file that contains it.
 type Binaries map[string]string
 
+// Contents are the local files that make the image of one platform.
+type Contents struct {
+	Binaries Binaries
+	// Licenses is the archive of notices that hack/release/licenses.sh writes. The programs may not be distributed without them.
+	Licenses string
+}
+
 // Build returns an index with one image for each platform, such as linux/arm64.
-func Build(release Release, binaries map[string]Binaries) (v1.ImageIndex, error) {
+func Build(release Release, contents map[string]Contents) (v1.ImageIndex, error) {
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
-	for _, name := range slices.Sorted(maps.Keys(binaries)) {
+	for _, name := range slices.Sorted(maps.Keys(contents)) {
 		platform, err := v1.ParsePlatform(name)
 		if err != nil {
 			return nil, fmt.Errorf("parse the platform %q: %w", name, err)
 		}
-		img, err := buildImage(release, *platform, binaries[name])
+		img, err := buildImage(release, *platform, contents[name])
 		if err != nil {
 			return nil, fmt.Errorf("build the image for %s: %w", name, err)
 		}
@@ -76,7 +85,7 @@ func Build(release Release, binaries map[string]Binaries) (v1.ImageIndex, error)
 
 // buildImage returns the image for one platform. Each program has its own layer, separate from the base files, which rarely
 // change.
-func buildImage(release Release, platform v1.Platform, binaries Binaries) (v1.Image, error) {
+func buildImage(release Release, platform v1.Platform, contents Contents) (v1.Image, error) {
 	base := mutate.MediaType(empty.Image, types.OCIManifestSchema1)
 	base = mutate.ConfigMediaType(base, types.OCIConfigJSON)
 	base, err := mutate.ConfigFile(base, &v1.ConfigFile{
@@ -95,10 +104,19 @@ func buildImage(release Release, platform v1.Platform, binaries Binaries) (v1.Im
 	if err != nil {
 		return nil, err
 	}
-	layers := []mutate.Addendum{baseLayer}
 
-	for _, name := range slices.Sorted(maps.Keys(binaries)) {
-		program, err := os.ReadFile(binaries[name])
+	notices, err := licenseFiles(contents.Licenses)
+	if err != nil {
+		return nil, fmt.Errorf("add the licence notices: %w", err)
+	}
+	licenseLayer, err := newLayer(release, "licence notices", notices...)
+	if err != nil {
+		return nil, err
+	}
+
+	layers := []mutate.Addendum{baseLayer, licenseLayer}
+	for _, name := range slices.Sorted(maps.Keys(contents.Binaries)) {
+		program, err := os.ReadFile(contents.Binaries[name])
 		if err != nil {
 			return nil, err
 		}

@@ -40,11 +40,11 @@ func fakeProgram(t *testing.T, content string) Binaries {
 // buildIndex builds an image of the programs for each of the platforms.
 func buildIndex(t *testing.T, programs Binaries, r Release, platforms ...string) v1.ImageIndex {
 	t.Helper()
-	binaries := map[string]Binaries{}
+	contents := map[string]Contents{}
 	for _, p := range platforms {
-		binaries[p] = programs
+		contents[p] = Contents{Binaries: programs, Licenses: fakeLicenses(t, "licenses/", "licenses/go/", "licenses/go/LICENSE")}
 	}
-	index, err := Build(r, binaries)
+	index, err := Build(r, contents)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -231,7 +231,8 @@ func forEachFile(t *testing.T, img v1.Image, visit func(*tar.Header, io.Reader))
 func TestImageContainsOnlyRequiredFiles(t *testing.T) {
 	want := []string{
 		"/etc", "/etc/group", "/etc/passwd", "/etc/ssl", "/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt",
-		"/quorate", "/tmp", "/var", "/var/lib", "/var/lib/quorate",
+		"/quorate", "/tmp", "/usr", "/usr/share", "/usr/share/doc", "/usr/share/doc/quorate", Licenses, Licenses + "/go",
+		Licenses + "/go/LICENSE", "/var", "/var/lib", "/var/lib/quorate",
 	}
 	var got []string
 	for name, h := range listFiles(t, firstImage(t, buildIndex(t, fakeProgram(t, "one"), release, allPlatforms[0]))) {
@@ -244,7 +245,7 @@ func TestImageContainsOnlyRequiredFiles(t *testing.T) {
 		}
 	}
 	if slices.Sort(got); !slices.Equal(got, want) {
-		t.Errorf("files = %v, want only the base files and the program", got)
+		t.Errorf("files = %v, want only the base files, the notices and the program", got)
 	}
 }
 

@@ -39,6 +39,7 @@ debian() {
 	install -D -m 644 "$2/completions/quorate.zsh" "$files/usr/share/zsh/vendor-completions/_quorate"
 	install -D -m 644 "$2/completions/quorate.fish" "$files/usr/share/fish/vendor_completions.d/quorate.fish"
 	install -D -m 644 LICENSE "$files/usr/share/doc/quorate/copyright"
+	cp -rp "$2/licenses" "$files/usr/share/doc/quorate"
 	install -D -m 644 -t "$files/usr/share/doc/quorate/examples" examples/ha.example.com/cluster.yaml
 	install -m 600 /dev/null "$files/empty"
 	install -d "$files/usr/lib/systemd/system"
@@ -57,6 +58,7 @@ for platform in $platforms; do
 	done
 	mv "$files/kops" "$files/$kops"
 	cp -r "$work"/docs/* LICENSE CHANGELOG.md "$files"
+	tar -C "$files" -xpf "dist/programs/$platform-licenses.tar"
 	pack "$files" | gzip -n9 >"$out/$name.tar.gz"
 	[[ $platform != linux/* ]] || debian "${platform#*/}" "$files"
 done

@@ -38,6 +38,26 @@ for program in "${programs[@]}"; do
 	grep -q CycloneDX "${program%%-*}"_*_linux_"$arch".cdx.json || fail "$program has no SBOM"
 done
 
+# Every archive must have the licence notices. The package and the image must have those of this platform's archive.
+licenses=usr/share/doc/quorate/licenses
+for archive in quorate_*_{linux,darwin}_*.tar.gz; do
+	[ -f "$archive" ] || continue # PLATFORMS has left out that system
+	tar -tf "$archive" >"$work/list"
+	for notice in go/LICENSE kops/k8s.io/kops/LICENSE kops/github.com/spf13/cobra/LICENSE.txt quorate/github.com/aws/aws-sdk-go-v2/NOTICE.txt; do
+		grep -qxF "licenses/$notice" "$work/list" || fail "$archive lacks licenses/$notice"
+	done
+done
+diff -r "$work/archive/licenses" "$root/$licenses" || fail "the package lacks the archive's licence notices"
+image_has_licenses() {
+	local blob layer
+	for blob in "$work"/image/blobs/sha256/*; do
+		layer=$(mktemp -d -p "$work")
+		tar -C "$layer" -xzf "$blob" "$licenses" 2>/dev/null && diff -r "$work/archive/licenses" "$layer/$licenses" >/dev/null && return
+	done
+	return 1
+}
+image_has_licenses || fail "the image lacks the archive's licence notices"
+
 inside quorate sim --help >/dev/null
 ! grep -qxF "$(sha256sum <"$root/usr/bin/quorate-sim")" "$work/layers" || fail "the image has the simulator"
 

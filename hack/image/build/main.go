@@ -28,7 +28,7 @@ type options struct {
 func main() {
 	var o options
 	var created int64
-	flag.StringVar(&o.programs, "programs", "programs", "directory with the binaries of each platform in OS/ARCH")
+	flag.StringVar(&o.programs, "programs", "programs", "directory with the binaries of each platform in OS/ARCH, and their notices in OS/ARCH-licenses.tar")
 	flag.StringVar(&o.platforms, "platforms", "linux/amd64 linux/arm64", "platforms, separated by spaces")
 	flag.StringVar(&o.out, "out", "image", "directory to write the image to")
 	flag.StringVar(&o.push, "push", "", "reference to push the image to, such as ghcr.io/acme/quorate:1.2.3")
@@ -50,19 +50,20 @@ func main() {
 
 // run builds the image, writes it, and pushes it if that was asked for.
 func (o options) run(ctx context.Context) error {
-	binaries := map[string]image.Binaries{}
+	contents := map[string]image.Contents{}
 	for platform := range strings.FieldsSeq(o.platforms) {
-		found, err := findBinaries(filepath.Join(o.programs, platform))
+		dir := filepath.Join(o.programs, platform)
+		found, err := findBinaries(dir)
 		if err != nil {
 			return fmt.Errorf("find the binaries for %s: %w", platform, err)
 		}
-		binaries[platform] = found
+		contents[platform] = image.Contents{Binaries: found, Licenses: dir + "-licenses.tar"}
 	}
-	if len(binaries) == 0 {
+	if len(contents) == 0 {
 		return errors.New("an image needs a Linux platform: make image PLATFORMS=linux/amd64")
 	}
 
-	index, err := image.Build(o.release, binaries)
+	index, err := image.Build(o.release, contents)
 	if err != nil {
 		return err
 	}

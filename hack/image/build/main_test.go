@@ -1,12 +1,15 @@
 package main
 
 import (
+	"archive/tar"
+	"bytes"
 	"errors"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -29,6 +32,15 @@ func TestWrittenImageMatchesPushedImage(t *testing.T) {
 		); err != nil {
 			t.Fatal(err)
 		}
+	}
+	var notices bytes.Buffer
+	archive := tar.NewWriter(&notices)
+	if err := errors.Join(
+		archive.AddFS(fstest.MapFS{"licenses/go/LICENSE": {Data: []byte("Go's licence")}}),
+		archive.Close(),
+		os.WriteFile(filepath.Join(programs, "linux/amd64-licenses.tar"), notices.Bytes(), 0o600),
+	); err != nil {
+		t.Fatal(err)
 	}
 	server := httptest.NewServer(registry.New())
 	defer server.Close()
@@ -63,8 +75,8 @@ func TestWrittenImageMatchesPushedImage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if layers, err := amd64.Layers(); len(layers) != 3 {
-		t.Errorf("got %d layers, want the base layer and two programs, without quorate-sim: %v", len(layers), err)
+	if layers, err := amd64.Layers(); len(layers) != 4 {
+		t.Errorf("got %d layers, want the base layer, the notices and two programs, without quorate-sim: %v", len(layers), err)
 	}
 	if _, err := remote.Image(ref, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: "arm64"})); err == nil {
 		t.Error("the image has linux/arm64, which was not requested")
