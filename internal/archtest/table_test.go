@@ -708,6 +708,10 @@ var importRules = map[string]importRule{
 	},
 	"test/resizing": {nil, testsOnlyReason},
 	"sim/simnet":    {nil, "it is a network, and does not depend on the traffic that it carries"},
+	"test/framework/stabletest": {
+		[]string{"test/framework/testprocess"},
+		"the tests of any package that defines stable names import it",
+	},
 	"test/framework/sketchtest": {
 		[]string{
 			"actual", "desired", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "internal/durable", "internal/kopsbin",
