@@ -6,7 +6,6 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/rollout"
-	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/netutil"
@@ -39,7 +38,7 @@ func (r *statusRecorder) update(ctx context.Context, change func(*statusRecorder
 	}
 
 	if err := r.save(ctx, r.backstops, r.statuses); err != nil {
-		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awscall.Explain(err)))
+		return condition.WaitIdle(rollout.ExplainStoreFailure(err))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -75,8 +76,14 @@ func Untracked(storeFailure condition.Condition) *State {
 }
 
 // Unrecorded is [Untracked] for a record that cannot be read or saved.
-func Unrecorded(err error) *State {
-	return Untracked(condition.Of(condition.StateUnreadable, "why", awscall.Explain(err)))
+func Unrecorded(err error) *State { return Untracked(ExplainStoreFailure(err)) }
+
+// ExplainStoreFailure returns why the record cannot be read or saved. A damaged or newer one has a remedy of its own.
+func ExplainStoreFailure(err error) condition.Condition {
+	if failure, ok := errors.AsType[*condition.FailureError](err); ok && failure.Reason.Is(condition.DocumentDamaged, condition.StateTooNew) {
+		return failure.Reason
+	}
+	return condition.Of(condition.StateUnreadable, "why", awscall.Explain(err))
 }
 
 func newState(v *view, record *Record) *State {

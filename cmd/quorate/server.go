@@ -144,7 +144,7 @@ func (s *serviceClient) getClusters(ctx context.Context, into any) error {
 
 	const maxResponseBytes = 64 << 20 // a fleet's statuses have a few megabytes
 	if err := json.NewDecoder(http.MaxBytesReader(nil, response.Body, maxResponseBytes)).Decode(into); err != nil {
-		return fmt.Errorf("decode the response: %w", err)
+		return fmt.Errorf("decode the response; if the service runs another release, use the quorate of that release: %w", err)
 	}
 	return nil
 }

@@ -79,7 +79,7 @@ var (
 		text:   "the service's {what} was damaged, and has begun anew; its content is kept in {copy}; {do}",
 		remedy: "delete that copy, or first stop the service and restore the document from it",
 		explanation: "One damaged document of the service must not stop every cluster. What it held is missing, such as queued " +
-			"notifications, soak times or the approvals of open pull requests.",
+			"notifications, soak times, the approvals of open pull requests, or the key that signs the audit log.",
 	})
 
 	TagDamaged = CodeStateUnreadable.define("TagDamaged", message{

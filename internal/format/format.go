@@ -66,12 +66,15 @@ func MarshalIndent(value any) ([]byte, error) {
 // The error names the document, and satisfies [IsTooNew] or [IsDamaged]. If a newer release wrote the document, value is unchanged.
 func Unmarshal[T any](name string, data []byte, value *T) error {
 	// The version comes first, because the rest of a newer document may have any shape.
-	var header struct {
+	var header *struct {
 		Version int `json:"formatVersion"`
 	}
 	err := json.Unmarshal(data, &header)
 	if err != nil {
 		return damaged(name, err)
+	}
+	if header == nil {
+		return damaged(name, errors.New("it is null"))
 	}
 	if header.Version > Version {
 		return condition.Fail(tooNew(name, header.Version))

@@ -53,3 +53,12 @@ func TestOnlyNewerTagsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestADocumentThatIsNoObjectOfItsTypeIsDamaged(t *testing.T) {
+	for _, document := range []string{``, `null`, `[]`, `{"a":`, `{"a":"one"}`, `{"formatVersion":"2"}`} {
+		var got map[string]int
+		if err := Unmarshal("rollout.json", []byte(document), &got); !IsDamaged(err) {
+			t.Errorf("%q: got the error %v", document, err)
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/findings"
 )
 
@@ -167,7 +168,27 @@ func (d *doctor) checkBucket(ctx context.Context) []findings.Finding {
 	if _, err := store.Read(ctx, objects[0].Key); err != nil {
 		return errorFinding(err, "let this role read the bucket's objects, and decrypt with their KMS key")
 	}
+	if damaged := d.findDamagedRecords(ctx); len(damaged) > 0 {
+		return damaged
+	}
 	return okFinding("%s can be read, in %s", d.cluster.ConfigBase, store.Region())
+}
+
+// findDamagedRecords returns a failure for each record of the cluster that Quorate cannot rebuild, and that is not a JSON document. The
+// other checks report what keeps one from being read.
+func (d *doctor) findDamagedRecords(ctx context.Context) (damaged []findings.Finding) {
+	store, err := d.ClusterStore(ctx, d.cluster)
+	if err != nil {
+		return nil
+	}
+
+	for _, name := range []string{"drift.json", "identity.json", "pause.json", "restore.json", "rollout.json", "settings.json"} {
+		if _, _, err := state.Get[struct{}](ctx, store, name); format.IsDamaged(err) {
+			reason := apply.ReasonOf(err)
+			damaged = append(damaged, newFinding(findings.Failure, reason.Cause(), reason.Describe(d.cluster.Name).Remedy)...)
+		}
+	}
+	return damaged
 }
 
 func (d *doctor) checkLease(ctx context.Context) []findings.Finding {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/state"
 )
@@ -109,7 +110,8 @@ func (a *Accounts) probeCluster(ctx context.Context, cluster desired.Cluster) er
 	if _, err := opened.reader.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{MaxResults: aws.Int32(5)}); err != nil {
 		return fmt.Errorf("list the VPCs in %s: %w", cluster.Region, err)
 	}
-	if _, err := a.leaseHolder(ctx, cluster); err != nil {
+	// A damaged lease says nothing of this replica, and only a leader replaces it.
+	if _, err := a.leaseHolder(ctx, cluster); err != nil && !format.IsDamaged(err) {
 		return fmt.Errorf("check the lease of %s: %w", cluster.Name, err)
 	}
 	return nil

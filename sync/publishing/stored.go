@@ -3,6 +3,7 @@ package publishing
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,6 +92,13 @@ func statusFingerprint(s status.Status) string {
 	for _, c := range s.Notices {
 		if c.Code == condition.CodeCertificatesExpire {
 			add(c)
+		}
+	}
+
+	// A command that still named a repaired record would advise deleting it.
+	for _, c := range slices.Concat(s.Conditions, s.Notices) {
+		if c.Is(condition.DocumentDamaged, condition.DocumentKeptAside, condition.TagDamaged, condition.AnnotationDamaged) {
+			key.WriteString(c.String())
 		}
 	}
 

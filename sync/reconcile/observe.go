@@ -79,9 +79,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	in = withBackstops(in, stored)
 
 	switch {
-	case format.IsTooNew(loadErr), format.IsDamaged(loadErr):
-		in.Rollout = rollout.Untracked(apply.ReasonOf(loadErr))
-	case tracksRollout && loadErr != nil:
+	case format.IsTooNew(loadErr), format.IsDamaged(loadErr), tracksRollout && loadErr != nil:
 		in.Rollout = rollout.Unrecorded(loadErr)
 	case tracksRollout && (record.Active || !run.inspects):
 		checks := run.evaluateChecks(ctx, in)

@@ -64,7 +64,10 @@ func TestADamagedDocumentIsOverwrittenOnlyAfterItsCopy(t *testing.T) {
 			return err
 		},
 		"resume": func(s *state.Store) error {
-			_, err := s.Resume(t.Context(), state.Request{})
+			ended, err := s.Resume(t.Context(), state.Request{})
+			if ended == nil || !strings.Contains(ended.Reason, "kept in .quorate/a/pause.json.damaged-") {
+				t.Errorf("the resume has ended the pause %v, want one that names the copy", ended)
+			}
 			return err
 		},
 		"put": func(s *state.Store) error { return state.Put(t.Context(), s, "pause.json", state.PauseState{}) },

@@ -100,7 +100,7 @@ func ListPauses(ctx context.Context, notes kopsstore.Notes) (map[string]string, 
 // SetPause pauses the cluster, and returns the pause that it replaced, if any. Repeating a request changes nothing.
 func (s *Store) SetPause(ctx context.Context, request Request) (previous *Pause, err error) {
 	event := newEvent("pause", request)
-	err = UpdateOrReplace(ctx, s, pauseFile, func(doc *PauseState) error {
+	err = update(ctx, s, pauseFile, readPauseOrKeepAside, func(doc *PauseState) error {
 		if doc.hasEvent(event) {
 			return nil
 		}
@@ -122,7 +122,7 @@ func (s *Store) SetPause(ctx context.Context, request Request) (previous *Pause,
 // Resume ends the cluster's pause and returns it. It returns nil if the cluster was not paused.
 func (s *Store) Resume(ctx context.Context, request Request) (ended *Pause, err error) {
 	event := newEvent("resume", request)
-	err = UpdateOrReplace(ctx, s, pauseFile, func(doc *PauseState) error {
+	err = update(ctx, s, pauseFile, readPauseOrKeepAside, func(doc *PauseState) error {
 		if doc.hasEvent(event) {
 			return nil
 		}
@@ -138,6 +138,16 @@ func (s *Store) Resume(ctx context.Context, request Request) (ended *Pause, err 
 		return nil, err
 	}
 	return ended, nil
+}
+
+// readPauseOrKeepAside takes a damaged document for a pause, as the service does. So an operator can always pause and resume, and
+// learns what that has replaced.
+func readPauseOrKeepAside(ctx context.Context, s *Store, name string) (PauseState, storedVersion, error) {
+	doc, version, err := readOrKeepAside[PauseState](ctx, s, name)
+	if version.keptIn != "" {
+		doc.Pause = &Pause{Reason: "its record was damaged, and is kept in .quorate/" + version.keptIn, By: "an unknown user"}
+	}
+	return doc, version, err
 }
 
 // MarkAudited removes events that have been written to the audit log.

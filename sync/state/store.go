@@ -58,7 +58,7 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(*T) e
 }
 
 // UpdateOrReplace is like [Update], but keeps a damaged document aside and begins with the zero value. It is for a write that must
-// not wait for an operator, such as a pause.
+// not wait for an operator, to a document that loses nothing by that.
 func UpdateOrReplace[T any](ctx context.Context, s *Store, name string, change func(*T) error) error {
 	return update(ctx, s, name, readOrKeepAside[T], change)
 }
