@@ -41,6 +41,10 @@ $(KOPS): hack/tools/kops/go.mod hack/tools/kops/go.sum
 bin/kops-%:
 	hack/build-kops.sh $@ $*
 
+# Builds an earlier release of Quorate from the history, such as bin/releases/a2d92a69/quorate.
+bin/releases/%/quorate:
+	hack/build-commit.sh $@ $*
+
 .PHONY: demo
 demo: build ## Run the demo: a simulated AWS region, real etcd members and a Git repository
 	bin/quorate demo --exit

@@ -202,6 +202,24 @@ soak_kops-versions() {
 	long_test -run='^TestKops(Versions|Upgrades)$' ./test/e2e -args -kops-versions "$versions" -kops-upgrades "$upgrades"
 }
 
+# continue what each release has left, such as a halt; RELEASES=regexp and SCRIPTS=regexp select some; FREEZE=COMMIT adds a release
+soak_upgrades() {
+	local frozen=internal/format/testdata/releases folder
+	if [ -n "${FREEZE:-}" ]; then
+		# The state has the name of the host that wrote it.
+		make --no-print-directory "bin/releases/$FREEZE/quorate" &&
+			unshare --map-root-user --uts sh -c 'hostname quorate-0 && exec "$@"' sh \
+				go test -vet=off -tags=integration,soak -count=1 -timeout=2h -run='^TestUpgrades$' ./test/e2e -args -freeze "$FREEZE"
+		return
+	fi
+
+	for folder in "$frozen"/*/; do
+		folder=$(basename "$folder")
+		[[ ! $folder =~ ${RELEASES:-.} ]] || make --no-print-directory "bin/releases/$folder/quorate" || return
+	done
+	long_test -run="^TestUpgrades$/(${RELEASES:-})/(${SCRIPTS:-})" ./test/e2e
+}
+
 # adopt a cluster that kops and Terraform made; needs terraform and micromamba
 soak_terraform() {
 	make --no-print-directory bin/terraform-aws &&

@@ -78,7 +78,7 @@ func alarmMain() {
 	exitOnError(err)
 }
 
-// showMain is the program: show groups|instances|volumes|snapshots
+// showMain is the program: show groups|instances|volumes|snapshots|tags
 //
 // It prints one sorted line for each resource of that kind in the account.
 func showMain() {
@@ -86,7 +86,7 @@ func showMain() {
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
 	exitOnError(err)
 	list := map[string]func(context.Context, aws.Config) []string{
-		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots,
+		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots, "tags": listOwnTags,
 	}[os.Args[1]]
 	if list == nil {
 		exitOnError(errors.New("show: unknown kind " + os.Args[1]))
@@ -149,6 +149,35 @@ func listSnapshots(ctx context.Context, cfg aws.Config) (lines []string) {
 	exitOnError(err)
 	for _, s := range out.Snapshots {
 		lines = append(lines, fmt.Sprintf("%s %s %s", *s.VolumeId, s.State, *s.SnapshotId))
+	}
+	return lines
+}
+
+// listOwnTags returns a line for each of Quorate's tags on a group or a resource of EC2: RESOURCE KEY=VALUE.
+// It leaves out terminated instances, which keep their tags.
+func listOwnTags(ctx context.Context, cfg aws.Config) (lines []string) {
+	instances := strings.Fields(strings.Join(listInstances(ctx, cfg), " "))
+	add := func(resource, key, value *string) {
+		isTerminated := strings.HasPrefix(*resource, "i-") && !slices.Contains(instances, *resource)
+		if strings.HasPrefix(*key, "quorate.dev/") && !isTerminated {
+			lines = append(lines, fmt.Sprintf("%s %s=%s", *resource, *key, aws.ToString(value)))
+		}
+	}
+
+	out, err := autoscaling.NewFromConfig(cfg).DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
+	exitOnError(err)
+	for _, group := range out.AutoScalingGroups {
+		for _, tag := range group.Tags {
+			add(group.AutoScalingGroupName, tag.Key, tag.Value)
+		}
+	}
+
+	for pages := ec2.NewDescribeTagsPaginator(ec2.NewFromConfig(cfg), &ec2.DescribeTagsInput{}); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		exitOnError(err)
+		for _, tag := range page.Tags {
+			add(tag.ResourceId, tag.Key, tag.Value)
+		}
 	}
 	return lines
 }

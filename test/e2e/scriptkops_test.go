@@ -86,7 +86,11 @@ func kopsEnvCommand(ts *testscript.TestScript, neg bool, args []string) {
 // function that adds the folder to a script's PATH, and shares the cache of kops's output with all other tests.
 func install(t testing.TB, others map[string]string) func(*testscript.Env) error {
 	t.Helper()
-	bin := installPrograms(t, others)
+	return useInstallation(installPrograms(t, others), rendertest.CacheDir())
+}
+
+// useInstallation returns a setup function that adds bin to a script's PATH, and keeps kops's output in cacheDir.
+func useInstallation(bin, cacheDir string) func(*testscript.Env) error {
 	return func(env *testscript.Env) error {
 		if err := setUpScriptEnv(env); err != nil {
 			return err
@@ -94,8 +98,8 @@ func install(t testing.TB, others map[string]string) func(*testscript.Env) error
 		env.Setenv("PATH", bin+string(filepath.ListSeparator)+env.Getenv("PATH"))
 		cache := filepath.Join(env.Getenv("XDG_CACHE_HOME"), "quorate")
 		shared := map[string]string{
-			"kops":          rendertest.CacheDir(),
-			"fields":        filepath.Join(rendertest.CacheDir(), "fields"),
+			"kops":          cacheDir,
+			"fields":        filepath.Join(cacheDir, "fields"),
 			"kops-binaries": filepath.Join(bin, "cache"), // otherwise every script would hash kops
 		}
 		for name, dir := range shared {

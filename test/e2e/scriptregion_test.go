@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,7 @@ var (
 // PROXY at its instances. ADDRESS is a free IP address, for a service that needs a stable one.
 //
 // With --running, the region starts with that cluster healthy, as after quorate apply. Each such region is built once per run.
+// $CREATOR may name another program than quorate to create the cluster.
 func simScriptCommand(ts *testscript.TestScript, neg bool, args []string) {
 	requireUsage(ts, !neg, "sim [--running MANIFEST] [FLAG…]")
 	if len(args) < 2 || args[0] != "--running" {
@@ -47,9 +49,11 @@ func simScriptCommand(ts *testscript.TestScript, neg bool, args []string) {
 	dir := filepath.Join(ts.Getenv("TMPDIR"), "region")
 	ts.Check(os.CopyFS(dir, os.DirFS(savedRegion(ts, manifest, flags))))
 	startRegion(ts, "sim", append(flags, "--dir", dir))
-	ts.Check(ts.Exec("quorate", "check", manifest, "--proxy", ts.Getenv("PROXY"), "--without", "backups,certificates", "--wait", waitTimeout.String(), "--every", "200ms"))
+	ts.Check(ts.Exec(creator(ts), "check", manifest, "--proxy", ts.Getenv("PROXY"), "--without", "backups,certificates", "--wait", waitTimeout.String(), "--every", "200ms"))
 	callFromScript(ts, http.MethodDelete, "/_calls", "")
 }
+
+func creator(ts *testscript.TestScript) string { return cmp.Or(ts.Getenv("CREATOR"), "quorate") }
 
 func startRegion(ts *testscript.TestScript, name string, flags []string) {
 	network, release, err := simnet.Reserve()
@@ -80,7 +84,7 @@ func savedRegion(ts *testscript.TestScript, manifest string, flags []string) (di
 		zones = flags[i : i+2]
 	}
 	text := ts.ReadFile(manifest)
-	dir = filepath.Join(savedRegionsDir, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, text, zones))))
+	dir = filepath.Join(savedRegionsDir, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, text, zones, creator(ts)))))
 	lock, _ := savedRegionLocks.LoadOrStore(dir, new(sync.Mutex))
 	lock.(*sync.Mutex).Lock()
 	defer lock.(*sync.Mutex).Unlock()
@@ -92,7 +96,7 @@ func savedRegion(ts *testscript.TestScript, manifest string, flags []string) (di
 	startRegion(ts, "builder", append([]string{"--dir", building}, zones...))
 	cluster := metadataName.FindStringSubmatch(text)[1]
 	loadSharedKeys(ts, cluster)
-	ts.Check(ts.Exec("quorate", "apply", manifest, "--yes", "--proxy", ts.Getenv("PROXY"), "--interval", "200ms"))
+	ts.Check(ts.Exec(creator(ts), "apply", manifest, "--yes", "--proxy", ts.Getenv("PROXY"), "--interval", "200ms"))
 	storeSharedKeys(ts, cluster)
 	eventuallyCommand(ts, false, []string{"^saved$", "request", http.MethodPost, standalone.SavePath})
 	endCommand(ts, false, []string{"builder", "TERM", "0"})
