@@ -8,7 +8,7 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "head.json", savedHead{})
-	formattest.Check(t, "clusters.json", map[string]inventoryEntry{})
-	formattest.Check(t, "cluster-claims.json", map[string]desired.Claims{})
+	formattest.CheckInSession(t, "head.json", savedHead{})
+	formattest.CheckInSession(t, "clusters.json", map[string]inventoryEntry{})
+	formattest.CheckInSession(t, "cluster-claims.json", map[string]desired.Claims{})
 }

@@ -12,14 +12,18 @@ import (
 var (
 	// documentName matches a string such as "pause.json", "/lease.json" or "head-%.6x.json".
 	documentName = regexp.MustCompile(`"/?([a-z]+(?:-[a-z]+)*)(?:-%[.\w]+)?\.json"`)
-	fixtureCheck = regexp.MustCompile(`formattest\.Check\(t, "([a-z-]+)\.json"`)
+	formatCheck  = regexp.MustCompile(`formattest\.Check(?:InSession)?\(t, "([a-z-]+)\.json"`)
+	// listedKey matches a line in a list of keys.
+	listedKey = regexp.MustCompile(`(?m)^([a-z-]+)\.json `)
 )
 
-func TestEveryStoredDocumentHasAFixture(t *testing.T) {
+func TestEveryStoredDocumentIsChecked(t *testing.T) {
 	namedIn := map[string]string{}
 	isChecked := map[string]bool{
 		"doctor": true, // is empty, and never read
 		"leader": true, // is a lease
+
+		"drift-resources": true, // is checked in internal/topology
 	}
 
 	// Only the packages in sync can reach the store.
@@ -33,7 +37,7 @@ func TestEveryStoredDocumentHasAFixture(t *testing.T) {
 			return err
 		}
 
-		for _, match := range fixtureCheck.FindAllSubmatch(source, -1) {
+		for _, match := range formatCheck.FindAllSubmatch(source, -1) {
 			isChecked[string(match[1])] = true
 		}
 		if !strings.HasSuffix(file, "_test.go") {
@@ -52,7 +56,24 @@ func TestEveryStoredDocumentHasAFixture(t *testing.T) {
 
 	for name, file := range namedIn {
 		if !isChecked[name] {
-			t.Errorf("%s stores %s.json, which has no fixture; add it to that package's TestStoredFormats", file, name)
+			t.Errorf("%s stores %s.json, whose format is not checked; add it to that package's TestStoredFormats", file, name)
+		}
+	}
+
+	lists, err := filepath.Glob(filepath.Join(root, "internal/format/testdata/keys/*.txt"))
+	if err != nil || len(lists) == 0 {
+		t.Fatalf("no lists of keys: %v", err)
+	}
+	for _, list := range lists {
+		text, err := os.ReadFile(list)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for _, match := range listedKey.FindAllSubmatch(text, -1) {
+			if name := string(match[1]); !isChecked[name] {
+				t.Fatalf("a release has stored %s.json, and no TestStoredFormats checks it any more", name)
+			}
 		}
 	}
 }

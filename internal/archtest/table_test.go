@@ -699,7 +699,7 @@ var importRules = map[string]importRule{
 	"test/wholecluster/shop":    {nil, "it is a sample workload, independent of the product"},
 	"test/wholecluster/standin": {nil, "it replaces programs in Kubernetes' images, independently of the product"},
 	"test/framework/formattest": {
-		[]string{"test/framework/testprocess"},
+		[]string{"internal/format", "test/framework/testprocess"},
 		"the tests of any package that stores something import it",
 	},
 	"test/framework/rendertest": {

@@ -79,6 +79,43 @@ func TestStoredTemplateDigests(t *testing.T) {
 	}
 }
 
+func TestANewFieldChangesNoDigestAtItsDefault(t *testing.T) {
+	template := formattest.Sample[LaunchTemplate](t)
+	templateType := reflect.TypeOf(template)
+
+	for name, c := range map[string]struct {
+		tag         reflect.StructTag
+		value       any
+		wantChanged bool
+	}{
+		"a string at its default":     {`json:"next" default:"enabled"`, "enabled", false},
+		"a string with another value": {`json:"next" default:"enabled"`, "disabled", true},
+		"a string that is cleared":    {`json:"next" default:"enabled"`, "", true},
+		"a number that is zero":       {`json:"next" default:""`, 0, false},
+		"a number that is set":        {`json:"next" default:""`, 1, true},
+		"an empty list":               {`json:"next" default:""`, []string{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// The next release's template has the new field before all others.
+			added := reflect.StructField{Name: "Next", Type: reflect.TypeOf(c.value), Tag: c.tag}
+			nextType := reflect.StructOf(slices.AppendSeq([]reflect.StructField{added}, templateType.Fields()))
+			stableFields()[nextType] = listStableFields(nextType, originalFields[templateType])
+			defer delete(stableFields(), nextType)
+
+			next := reflect.New(nextType).Elem()
+			next.Field(0).Set(reflect.ValueOf(c.value))
+			for field, value := range reflect.ValueOf(template).Fields() {
+				next.FieldByName(field.Name).Set(value)
+			}
+
+			before, after := string(StableJSON(template)), string(StableJSON(next.Interface()))
+			if changed := before != after; changed != c.wantChanged {
+				t.Errorf("changed = %t, want %t:\n%s\n%s", changed, c.wantChanged, before, after)
+			}
+		})
+	}
+}
+
 func TestStableJSONIgnoresTheLayout(t *testing.T) {
 	// An earlier release had only the fields Device and Size, in that order.
 	type disk struct {

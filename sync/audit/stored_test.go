@@ -7,7 +7,7 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "audit.json", spool{})
+	formattest.CheckInSession(t, "audit.json", spool{})
 	formattest.Check(t, "audit-record.json", Record{})
 	formattest.Check(t, "last.json", Link{})
 }

@@ -7,5 +7,5 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "promotion.json", map[string]progress{})
+	formattest.CheckInSession(t, "promotion.json", map[string]progress{})
 }

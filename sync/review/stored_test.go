@@ -7,5 +7,5 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "shown-plans.json", map[int]shownPlan{})
+	formattest.CheckInSession(t, "shown-plans.json", map[int]shownPlan{})
 }

@@ -7,5 +7,5 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "rollouts.json", map[string][]Record{})
+	formattest.CheckInSession(t, "rollouts.json", map[string][]Record{})
 }

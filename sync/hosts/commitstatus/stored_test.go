@@ -7,5 +7,5 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "statuses.json", []entry{})
+	formattest.CheckInSession(t, "statuses.json", []entry{})
 }

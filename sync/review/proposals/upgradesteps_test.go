@@ -24,5 +24,5 @@ func TestUpgradeStepsSurviveARestart(t *testing.T) {
 }
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "upgrade-steps.json", []reviewedUpgrade{})
+	formattest.CheckInSession(t, "upgrade-steps.json", []reviewedUpgrade{})
 }

@@ -7,5 +7,5 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, "notifications.json", savedState{})
+	formattest.CheckInSession(t, "notifications.json", savedState{})
 }

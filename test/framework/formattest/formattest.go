@@ -1,167 +1,225 @@
-// Package formattest compares the types that Quorate stores with fixtures of their released formats.
+// Package formattest checks that today's code reads all that earlier releases have stored.
+//
+// It has two sources, both in internal/format/testdata. The folder releases has the state that each release's own binary has written;
+// see [State]. Such state lacks rare keys, so the folder keys lists all keys of each format; see [Key].
 package formattest
 
 import (
-	"encoding"
+	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"net/netip"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
-	"time"
 
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
-// Dir has the fixtures. It is relative to the module's root.
-const Dir = "internal/format/testdata/v1"
+// Dir has the frozen state and the lists of keys. It is relative to the module's root.
+const Dir = "internal/format/testdata"
 
-const updateVariable = "QUORATE_EXTEND_FIXTURES"
+// Remedy ends each failure that says that stored state is no longer read as it was written.
+const Remedy = "Users have such state. Undo the change, or increment format.Version and add a migration to internal/format; " +
+	"see docs/development/stored-state.md"
 
-// Check fails the test unless the type of zero keeps every value of the named fixture, and stores no key that the fixture lacks.
-// With QUORATE_EXTEND_FIXTURES=1 it adds new keys and new fixtures. It never accepts the loss of a value.
+func dataPath(name string) string { return filepath.Join(testprocess.Root(), Dir, name) }
+
+// Check fails the test unless the type of zero keeps every value of the named document, as any release may have written it.
+// It also fails if the type has a key that is not listed yet.
 func Check(t testing.TB, name string, zero any) {
 	t.Helper()
-	file := filepath.Join(testprocess.Root(), Dir, name)
+	document{name: name, decodesTo: reflect.TypeOf(zero)}.check(t)
+}
 
-	fixture, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		fixture = []byte("null")
-	} else if err != nil {
-		t.Fatal(err)
-	}
+// CheckInSession is like [Check], for a document of the service's session. zero has the type of its content, without the envelope.
+func CheckInSession(t testing.TB, name string, zero any) {
+	t.Helper()
+	document{name: name, decodesTo: reflect.TypeOf(zero), inSession: true}.check(t)
+}
 
-	decoded := reflect.New(reflect.TypeOf(zero)).Interface()
-	if err := json.Unmarshal(fixture, decoded); err != nil {
-		t.Fatalf("%s can no longer be read: %v", name, err)
-	}
-	if lost := findMissing(t, fixture, encode(t, decoded)); len(lost) > 0 {
-		t.Fatalf("%s loses or changes %q; see docs/development/stored-state.md", name, lost)
-	}
+// A document is one kind of stored JSON.
+type document struct {
+	name      string
+	decodesTo reflect.Type
+	inSession bool
+}
 
-	sample := encode(t, newSample(t, reflect.TypeOf(zero), nil).Interface())
-	added := findMissing(t, sample, fixture)
-	if len(added) == 0 {
+func (d document) check(t testing.TB) {
+	t.Helper()
+
+	sample := sampler{t: t, isJSON: true}.newSample(d.decodesTo, nil).Interface()
+	present := listKeys(d.name, decodeJSON(t, encodeJSON(t, sample)))
+
+	listed := keysOf(t, format.Version, d.name)
+	if lost := subtract(listed, present); len(lost) > 0 {
+		t.Errorf("these keys are lost, or have another type:\n\n%s\n%s", formatKeys(lost), Remedy)
 		return
 	}
-	if os.Getenv(updateVariable) == "" {
-		t.Fatalf("the fixture %s lacks %q; read docs/development/stored-state.md, then run this test with %s=1", name, added, updateVariable)
+	requireListed(t, subtract(present, listed))
+
+	for version := 1; version < format.Version; version++ {
+		for _, key := range keysOf(t, version, d.name) {
+			if err := d.checkOlderKey(t, version, key, present); err != nil {
+				t.Errorf("the key %q of format %d: %v\nMigrate it in internal/format, or drop it there", key, version, err)
+			}
+		}
 	}
 
-	if err := os.WriteFile(file, append(sample, '\n'), 0o600); err != nil {
-		t.Fatal(err)
+	// The states resemble each other, so one failure is enough.
+	for _, state := range States(t) {
+		for _, frozen := range state.Documents() {
+			if frozen.Kind != d.name {
+				continue
+			}
+			if err := d.checkFrozen(t, frozen); err != nil {
+				t.Errorf("%s, %s: %v\n%s", state.Name, frozen.Path, err, Remedy)
+				return
+			}
+		}
 	}
 }
 
-func encode(t testing.TB, value any) []byte {
+// checkOlderKey reads a document of an earlier format that has only one key. The migration may move or drop that key, unless it is
+// among the present ones.
+func (d document) checkOlderKey(t testing.TB, version int, key Key, present []Key) error {
+	content := key.newDocument()
+	if d.inSession {
+		content = map[string]any{"data": content}
+	}
+	if members, isObject := content.(map[string]any); isObject {
+		members["formatVersion"] = version
+	}
+
+	migrated, written, err := d.read(t, d.name, encodeJSON(t, content))
+	if err != nil {
+		return err
+	}
+
+	kept := listKeys(d.name, decodeJSON(t, migrated))
+	if slices.Contains(present, key) && !hasPath(kept, key.Path) {
+		return fmt.Errorf("the migration drops it, although format %d has it", format.Version)
+	}
+
+	// Some types leave out an object that has only one key, so a present path is proof enough.
+	lost := slices.DeleteFunc(FindLost(t, migrated, written), func(value string) bool {
+		path, _, _ := strings.Cut(value, "=")
+		return hasPath(present, path)
+	})
+	return reportLost(lost)
+}
+
+func hasPath(keys []Key, path string) bool {
+	return slices.ContainsFunc(keys, func(key Key) bool { return key.Path == path })
+}
+
+func (d document) checkFrozen(t testing.TB, frozen Document) error {
+	migrated, written, err := d.read(t, frozen.Path, frozen.Data)
+	if err != nil {
+		return err
+	}
+	return reportLost(FindLost(t, migrated, written))
+}
+
+func reportLost(values []string) error {
+	if len(values) == 0 {
+		return nil
+	}
+	return fmt.Errorf("these values are lost or changed: %s", strings.Join(values, ", "))
+}
+
+// read returns the content of a document after its migration, and as it is written again from the document's type.
+func (d document) read(t testing.TB, path string, data []byte) (migrated, written []byte, _ error) {
+	var members map[string]json.RawMessage
+	if err := format.Unmarshal(path, data, &members); err != nil {
+		return nil, nil, err
+	}
+
+	migrated = encodeJSON(t, members)
+	if d.inSession {
+		migrated = encodeJSON(t, members["data"]) // null if nothing has been saved yet
+	}
+
+	decoded := reflect.New(d.decodesTo).Interface()
+	if err := json.Unmarshal(migrated, decoded); err != nil {
+		return nil, nil, fmt.Errorf("it cannot be decoded: %w", err)
+	}
+	return migrated, encodeJSON(t, decoded), nil
+}
+
+// FindLost returns the values of one JSON document that the other lacks, as PATH=VALUE. A zero value equals a missing one.
+func FindLost(t testing.TB, before, after []byte) (lost []string) {
 	t.Helper()
 
-	data, err := json.MarshalIndent(value, "", "  ")
+	kept := map[string]int{}
+	walkJSON("", decodeJSON(t, after), func(path string, value any) { kept[fmt.Sprintf("%s=%#v", path, value)]++ })
+
+	zeros := []any{"", false, json.Number("0"), "0001-01-01T00:00:00Z"}
+	walkJSON("", dropComputedTexts(decodeJSON(t, before)), func(path string, value any) {
+		entry := fmt.Sprintf("%s=%#v", path, value)
+		if kept[entry]--; kept[entry] < 0 && !slices.Contains(zeros, value) {
+			lost = append(lost, entry)
+		}
+	})
+	return lost
+}
+
+// dropComputedTexts removes from each condition in a decoded document the two texts that are written for users and never read.
+func dropComputedTexts(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		if value["code"] != nil && value["cause"] != nil {
+			delete(value, "reason")
+			delete(value, "details")
+		}
+		for _, member := range value {
+			dropComputedTexts(member)
+		}
+	case []any:
+		for _, element := range value {
+			dropComputedTexts(element)
+		}
+	}
+	return value
+}
+
+// walkJSON visits each string, number and boolean of a decoded document, with a path such as .steps[].name.
+func walkJSON(path string, value any, visit func(path string, value any)) {
+	switch value := value.(type) {
+	case nil:
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			walkJSON(path+"."+key, value[key], visit)
+		}
+	case []any:
+		for _, element := range value {
+			walkJSON(path+"[]", element, visit)
+		}
+	default:
+		visit(path, value)
+	}
+}
+
+func encodeJSON(t testing.TB, value any) []byte {
+	t.Helper()
+
+	data, err := json.Marshal(value)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return data
 }
 
-// findMissing returns the values of one JSON document that the other lacks, as PATH=VALUE.
-func findMissing(t testing.TB, document, other []byte) []string {
+func decodeJSON(t testing.TB, data []byte) (value any) {
 	t.Helper()
 
-	var want, have any
-	if err := errors.Join(json.Unmarshal(document, &want), json.Unmarshal(other, &have)); err != nil {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	if err := decoder.Decode(&value); err != nil {
 		t.Fatal(err)
 	}
-
-	found := listValues("", have)
-	return slices.DeleteFunc(listValues("", want), func(value string) bool { return slices.Contains(found, value) })
+	return value
 }
-
-func listValues(path string, value any) (values []string) {
-	switch value := value.(type) {
-	case nil:
-		return nil
-	case map[string]any:
-		for _, key := range slices.Sorted(maps.Keys(value)) {
-			values = append(values, listValues(path+"."+key, value[key])...)
-		}
-	case []any:
-		for _, element := range value {
-			values = append(values, listValues(path+"[]", element)...)
-		}
-	default:
-		values = []string{fmt.Sprintf("%s=%#v", path, value)}
-	}
-	return values
-}
-
-// opaqueSamples are values of the types that cannot be filled field by field.
-var opaqueSamples = []any{
-	time.Date(2026, time.January, 2, 3, 4, 5, 0, time.UTC),
-	time.Minute,
-	netip.MustParsePrefix("10.0.0.0/16"),
-	netip.MustParseAddr("10.0.0.1"),
-	json.RawMessage(`"text"`),
-}
-
-// newSample returns a value in which every stored field is set. parents are the types that contain it, and end a recursion.
-func newSample(t testing.TB, of reflect.Type, parents []reflect.Type) reflect.Value {
-	if i := slices.IndexFunc(opaqueSamples, func(sample any) bool { return reflect.TypeOf(sample) == of }); i >= 0 {
-		return reflect.ValueOf(opaqueSamples[i])
-	}
-
-	v := reflect.New(of).Elem()
-	if slices.Contains(parents, of) {
-		return v
-	}
-	parents = append(slices.Clip(parents), of)
-
-	switch of.Kind() {
-	case reflect.String:
-		v.SetString("text")
-	case reflect.Bool:
-		v.SetBool(true)
-	case reflect.Pointer:
-		v.Set(reflect.New(of.Elem()))
-		v.Elem().Set(newSample(t, of.Elem(), parents))
-	case reflect.Slice:
-		v.Set(reflect.Append(v, newSample(t, of.Elem(), parents)))
-	case reflect.Map:
-		v.Set(reflect.MakeMap(of))
-		v.SetMapIndex(newSample(t, of.Key(), parents), newSample(t, of.Elem(), parents))
-	case reflect.Struct:
-		fillFields(t, v, parents)
-	default:
-		if of.PkgPath() != "" && !isText(of) {
-			t.Errorf("%s is stored as a number, which depends on the order of its constants; it is in %v", of, parents)
-		}
-		v.Set(reflect.ValueOf(1).Convert(of))
-	}
-	return v
-}
-
-func fillFields(t testing.TB, v reflect.Value, parents []reflect.Type) {
-	for field, value := range v.Fields() {
-		tag := field.Tag.Get("json")
-		if field.Anonymous && tag == "" && value.Kind() == reflect.Struct {
-			fillFields(t, value, parents)
-			continue
-		}
-		if !field.IsExported() || tag == "-" {
-			continue
-		}
-
-		hasKey := tag != "" && tag[0] != ','
-		if !hasKey && !field.Anonymous && !isText(v.Type()) {
-			t.Errorf("%s.%s is stored under its Go name; give it a json tag", v.Type(), field.Name)
-		}
-		value.Set(newSample(t, field.Type, parents))
-	}
-}
-
-func isText(of reflect.Type) bool { return of.Implements(reflect.TypeFor[encoding.TextMarshaler]()) }
