@@ -68,12 +68,18 @@ test-all: ## Also run the linters, all scenarios and scripts, fleets, kops, etcd
 soak: ## Run long tests by name, as in ONLY='chaos whole-cluster'; without ONLY, list them
 	@hack/test.sh soak $(ONLY)
 
+# The linters run with all tags at once, and so leave out these files. Each only declares a constant or an empty stand-in, so go vet
+# takes it by itself. With its package, it would analyze all dependencies once more.
+UNLINTED = $(shell grep -rlE --include='*.go' --exclude-dir=bin '^//go:build (race|.*!(integration|soak|machines|pictures))' .)
+
 .PHONY: lint
 lint: export GOGC := 100# at 400 the linters would need 12 GB
 # Findings are cached with absolute paths, so checkouts must not share them.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/tools/lint-cache$(CURDIR)
-lint: $(LINTER) ## Run the linters in .golangci.yml
+lint: $(LINTER) ## Run the linters in .golangci.yml, over all build tags
 	$(LINTER) run ./...
+	for file in $(UNLINTED); do go vet $$file; done
+	GOOS=darwin go vet ./internal/sandbox
 	for module in hack/image hack/tools/firing; do (cd $$module && $(CURDIR)/$(LINTER) run ./...); done
 
 .PHONY: govulncheck
@@ -165,11 +171,16 @@ LINUX := $(filter linux/%,$(PLATFORMS))
 PROGRAMS := $(PLATFORMS:%=dist/programs/%)
 
 .PHONY: $(PROGRAMS)
-$(PROGRAMS): dist/programs/%:
+$(PROGRAMS): dist/programs/%: bin/release/go-licenses
 	rm -rf $@
 	export CGO_ENABLED=0 GOOS=$(*D) GOARCH=$(*F) GOAMD64=v1 GOARM64=v8.0; \
 	go build -trimpath -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/ ./cmd/quorate $(if $(filter linux,$(*D)),./sim/cmd/quorate-sim); \
 	$(if $(filter darwin,$(*D)),GOTOOLCHAIN=go1.27.3) go build -C hack/tools/kops -trimpath -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/kops k8s.io/kops/cmd/kops
+	hack/release/licenses.sh $* $@-licenses.tar
+
+bin/release/go-licenses: hack/tools/licenses/go.mod hack/tools/licenses/go.sum
+	go build -C hack/tools/licenses -ldflags '-s -w' -o $(CURDIR)/$@ tool
+	touch $@
 
 # Every file in the image gets the commit's timestamp, so that the same commit always gives the same digest.
 .PHONY: image
