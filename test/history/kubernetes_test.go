@@ -64,7 +64,7 @@ func newKubernetes(c *cluster) *kubernetes {
 	return k
 }
 
-// retireAgent stops the DaemonSet of the good project before a commit takes its label from a group, as change-tags-and-labels.md
+// retireAgent stops the DaemonSet of the good project before a commit takes its label from a group, as the manual
 // advises. Otherwise that commit would need a confirmation.
 func (k *kubernetes) retireAgent(before, after spec) {
 	for name, group := range before.Groups {
@@ -202,7 +202,7 @@ func (k *kubernetes) blocksDrain(i *instance) bool {
 	return (slices.Contains(ready, i.ID) && missing >= k.maxUnavailable) || (hasPod && missing > k.maxUnavailable)
 }
 
-// deleteCrashingPods does what docs/how-to/replace-a-node.md says about the pods that block a drain.
+// deleteCrashingPods does what docs/how-to/change-a-cluster.md#replace-nodes says about the pods that block a drain.
 func (k *kubernetes) deleteCrashingPods() {
 	for _, pod := range k.Pods(appNamespace) {
 		if k.cordoned[pod.Spec.NodeName] && !kubesim.IsPodReady(pod) {

@@ -37,7 +37,7 @@ var (
 )
 
 // TestWritesMatchKops gives kops and Quorate the same edits, and then their reverts. Their requests and the resulting clusters may
-// differ only as docs/reference/aws-writes.md says, and Quorate must do what its first plan has promised.
+// differ only as aws-writes.md says, and Quorate must do what its first plan has promised.
 func TestWritesMatchKops(t *testing.T) {
 	page := readWritesPage(t)
 	selected := histories[:1]
@@ -496,7 +496,7 @@ func checkSameToKops(t *testing.T, byQuorate *kopstest.World, byKops ...*kopstes
 }
 
 // dropCiliumRollSetting forgets a change to the bootstrap channel that only gives Cilium its needsRollingUpdate back. Without
-// Kubernetes, as here, a new tag leaves that line out (docs/how-to/change-tags-and-labels.md).
+// Kubernetes, as here, a new tag leaves that line out (docs/how-to/change-a-cluster.md#change-tags-and-labels).
 func dropCiliumRollSetting(pending map[string]string) {
 	const task = "BootstrapChannel/" + name + "-addons-bootstrap"
 
