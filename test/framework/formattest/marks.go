@@ -63,11 +63,19 @@ func CheckMarks(t testing.TB, kind string, known map[string]Syntax) {
 
 // migrateMarks does what the product does as it reads marks. No format has changed a node annotation yet.
 func migrateMarks(kind string, marks map[string]string) map[string]string {
-	if kind == Tag {
-		return format.MigrateTags(marks)
+	if kind != Tag {
+		return marks
 	}
-	return marks
+
+	migrated := format.MigrateTags(marks)
+	maps.DeleteFunc(migrated, func(key, _ string) bool { return slices.Contains(retiredTags, key) })
+	return migrated
 }
+
+// retiredTags are those of format 1 for attaching a detached worker again, which no later release does. The first stood on a group for
+// the seconds in which its sizes were lowered. A plan restores the minimum size and deletes that tag, as
+// TestAnInterruptedSwapOfFormat1EndsWithTheGroupsOwnSizes shows. The second ends with its instance.
+var retiredTags = []string{"quorate.dev/swap", "quorate.dev/attach-refused"}
 
 func checkRewrites(known map[string]Syntax, marks map[string]string) error {
 	var errs []error
