@@ -15,6 +15,7 @@ import (
 // that it finds, and leaves a document alone that has the present shape.
 var documentMigrations = map[string]func(document object){
 	"rollout.json":       migrateRollout,
+	"settings.json":      migrateSettings,
 	"status.json":        migrateStatus,
 	"audit.json":         inSession(migrateAuditSpool),
 	"notifications.json": inSession(migrateNotifications),

@@ -108,6 +108,14 @@ func migrateBalancers(record object) {
 	}
 }
 
+// migrateSettings converts the accepted settings. Without a pause or a confirmation, the two digests of the manifests are equal. If the
+// second were missing, a rollout in progress would seem to be of other manifests, and could take a newer image.
+func migrateSettings(settings object) {
+	if settings["specDigest"] == nil && settings["digest"] != nil {
+		settings["specDigest"] = settings["digest"]
+	}
+}
+
 // migrateStatus converts the status that the service stores for commands.
 func migrateStatus(stored object) {
 	for _, stage := range listObjects(stored.get("status")["stages"]) {

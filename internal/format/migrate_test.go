@@ -34,6 +34,11 @@ func TestMigrationsFromFormat1(t *testing.T) {
 			`{"groups":{"a":2},"baseline":{"balancers":{"a":["lb"]}}}`,
 			`{"groups":{"a":2},"baseline":{}}`,
 		},
+		"the digest of the accepted manifests": {
+			"settings.json",
+			`{"digest":"d"}`,
+			`{"digest":"d","specDigest":"d"}`,
+		},
 		"promotion": {
 			"promotion.json",
 			`{"data":{"a":{"risk":"quorum-affecting","halted":true,"stuck":true},"b":{"risk":"rolling"},"c":{"slot":"quorum"}}}`,
