@@ -55,7 +55,7 @@ func findDamagedTag(byOwner map[string]topology.Tags) condition.Condition {
 
 		for _, key := range slices.Sorted(maps.Keys(tags)) {
 			err := marks.Damaged[key]
-			if !isValidTag(key, tags[key]) {
+			if !isValidTag(key, tags[key]) || (key == topology.TagHalted && marks.Halt.IsTruncated()) {
 				err = fmt.Errorf("%q is not a value that Quorate writes", tags[key])
 			}
 			if err != nil {

@@ -247,7 +247,7 @@ func listFields(commit changelog.Commit) (lines []string) {
 
 	for _, field := range commit.Fields {
 		line := field.String()
-		if !slices.Equal(field.Authors, commit.Authors) {
+		if len(field.Authors) > 0 && !slices.Equal(field.Authors, commit.Authors) {
 			line += " (by " + strings.Join(field.Authors, ", ") + ")"
 		}
 		lines = append(lines, line)

@@ -90,7 +90,7 @@ var answers = []struct {
 		ask:      "input.Cluster.HaltOf",
 		name:     "TagHalted",
 		files: []string{
-			"apply/repair.go", "apply/repair/repair.go", "apply/template.go",
+			"actual/discovery/unreadable.go", "apply/repair.go", "apply/repair/repair.go", "apply/template.go",
 			"internal/groupstatus/marks.go", "internal/groupstatus/tags.go",
 		},
 	},

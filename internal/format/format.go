@@ -12,10 +12,12 @@ package format
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"reflect"
 	"slices"
 	"strings"
@@ -34,7 +36,9 @@ const (
 )
 
 // Marshal returns the compact JSON of a document, with [Version] as its first key. It fails unless value encodes as an object.
-func Marshal(value any) ([]byte, error) {
+func Marshal(value any) ([]byte, error) { return marshal(value, Version) }
+
+func marshal(value any, version int) ([]byte, error) {
 	data, err := json.Marshal(value)
 	if err != nil {
 		return nil, fmt.Errorf("encode %T: %w", value, err)
@@ -49,12 +53,17 @@ func Marshal(value any) ([]byte, error) {
 	if string(members) == "}" {
 		separator = ""
 	}
-	return fmt.Appendf(nil, "{%q:%d%s%s", versionKey, Version, separator, members), nil
+	return fmt.Appendf(nil, "{%q:%d%s%s", versionKey, version, separator, members), nil
 }
 
-// MarshalIndent is like [Marshal], for a document that users read.
-func MarshalIndent(value any) ([]byte, error) {
-	data, err := Marshal(value)
+// sharedVersions has, by base name, the documents that two releases write at the same time during an upgrade. Each keeps the oldest
+// label under which it has its present shape. Otherwise a pause from a new CLI would stop the repairs of an old service, and the
+// report of a new standby would make an old leader resign.
+var sharedVersions = map[string]int{"pause.json": 1, "standbys.json": 1}
+
+// MarshalIndent is like [Marshal], for a document that users read. name is as for [Unmarshal].
+func MarshalIndent(name string, value any) ([]byte, error) {
+	data, err := marshal(value, cmp.Or(sharedVersions[path.Base(name)], Version))
 	if err != nil {
 		return nil, err
 	}

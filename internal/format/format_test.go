@@ -1,7 +1,9 @@
 package format
 
 import (
+	"fmt"
 	"maps"
+	"strings"
 	"testing"
 )
 
@@ -59,6 +61,18 @@ func TestADocumentThatIsNoObjectOfItsTypeIsDamaged(t *testing.T) {
 		var got map[string]int
 		if err := Unmarshal("rollout.json", []byte(document), &got); !IsDamaged(err) {
 			t.Errorf("%q: got the error %v", document, err)
+		}
+	}
+}
+
+func TestADocumentThatReleasesShareKeepsItsLabel(t *testing.T) {
+	for name, want := range map[string]int{"pause.json": 1, "standbys.json": 1, "rollout.json": Version} {
+		data, err := MarshalIndent(name, struct{}{})
+		if err != nil || !strings.Contains(string(data), fmt.Sprintf(`"formatVersion": %d`, want)) {
+			t.Errorf("%s is written as %s, %v; want the label %d", name, data, err, want)
+		}
+		if want < Version && documentMigrations[name] != nil {
+			t.Errorf("%s has a migration, so an earlier release would misread it", name)
 		}
 	}
 }

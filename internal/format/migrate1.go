@@ -111,7 +111,9 @@ func migrateBalancers(record object) {
 // migrateSettings converts the accepted settings. Without a pause or a confirmation, the two digests of the manifests are equal. If the
 // second were missing, a rollout in progress would seem to be of other manifests, and could take a newer image.
 func migrateSettings(settings object) {
-	if settings["specDigest"] == nil && settings["digest"] != nil {
+	annotations := settings.get("annotations").get("") // those of the Cluster
+	isPlain := annotations[tagPrefix+"confirm"] == nil && annotations[tagPrefix+"paused"] == nil
+	if isPlain && settings["specDigest"] == nil && settings["digest"] != nil {
 		settings["specDigest"] = settings["digest"]
 	}
 }

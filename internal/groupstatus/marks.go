@@ -198,6 +198,18 @@ type Halt struct {
 	KeepsNodes bool
 }
 
+// shortDigestLength is that of the digests of the manifests and of the launch settings.
+const shortDigestLength = 8
+
+// IsTruncated reports whether the tag parses, but has lost its end. What failed would then seem to differ from any manifests, and so
+// the halt would end by itself.
+func (h Halt) IsTruncated() bool {
+	isCut := func(digest string) bool { return digest != "" && len(digest) < shortDigestLength }
+	namesNothing := h.Version == "" && h.Launch == "" && !h.Manifests.IsSet()
+	lacksBoot := h.Manifests.IsSet() && len(h.Manifests.Boot) < shortDigestLength
+	return !h.At.IsZero() && (namesNothing || lacksBoot || isCut(h.Launch))
+}
+
 // String returns the value of the tag.
 func (h Halt) String() string { return topology.FormatFields(h.fields()) }
 

@@ -101,3 +101,23 @@ func TestADamagedMarkIsNoAbsence(t *testing.T) {
 		}
 	}
 }
+
+func TestATruncatedHaltStillNamesWhatFailedOrIsDamaged(t *testing.T) {
+	for _, whole := range []Halt{
+		{At: now, Digest: "0123456789ab", Instance: "i-1", Version: "2", Manifests: ManifestDigests{Spec: "01234567", Boot: "89abcdef"}},
+		{At: now, Digest: "0123456789ab", Instance: "i-1", Version: "2", Launch: "01234567"},
+	} {
+		value := whole.String()
+		for length := range len(value) + 1 {
+			marks := ParseMarks(topology.Tags{topology.TagHalted: value[:length]})
+			if halt := marks.Halt; len(marks.Damaged) == 0 && !halt.IsTruncated() {
+				hasManifests := halt.Manifests == whole.Manifests || !halt.Manifests.IsSet()
+				if halt.Digest != whole.Digest || !hasManifests || (halt.Launch != whole.Launch && halt.Launch != "") {
+					t.Errorf("%q passes as %+v", value[:length], halt)
+				}
+			} else if length == len(value) {
+				t.Errorf("the whole tag %q is refused", value)
+			}
+		}
+	}
+}

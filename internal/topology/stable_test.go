@@ -81,7 +81,7 @@ func TestStoredTemplateDigests(t *testing.T) {
 
 func TestANewFieldChangesNoDigestAtItsDefault(t *testing.T) {
 	template := formattest.Sample[LaunchTemplate](t)
-	templateType := reflect.TypeOf(template)
+	templateType := reflect.TypeFor[LaunchTemplate]()
 
 	for name, c := range map[string]struct {
 		tag         reflect.StructTag

@@ -64,6 +64,36 @@ func TestADamagedSurgeTagIsReportedAndNotTakenForDrift(t *testing.T) {
 	})
 }
 
+func TestATruncatedHaltDoesNotEnd(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
+		n.commitManifest(newerImage, "newer")
+		n.until("the rollout halts", time.Hour, n.isHalted)
+		n.awaitNothingInFlight(30 * time.Minute)
+
+		n.toleratesErrors = true
+		halted := controlPlaneGroup("a")
+		truncated := workerTag(topology.TagHalted, "at=2027-01-05T19:25:27Z for=d3d")
+		truncated[0].ResourceId = &halted
+		n.mustCall(n.AutoScaling.CreateOrUpdateTags(t.Context(), &autoscaling.CreateOrUpdateTagsInput{Tags: truncated}))
+		n.reconcileForMinutes(3)
+
+		if reason := n.last.Status.SyncReason(); !reason.Is(condition.TagDamaged) {
+			t.Errorf("the status says %q", reason)
+		}
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
+
+		n.mustCall(n.AutoScaling.DeleteTags(t.Context(), &autoscaling.DeleteTagsInput{Tags: truncated}))
+		n.reconcileForMinutes(3)
+		if !n.isHalted() {
+			t.Error("the halt is not written again from the record")
+		}
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
+	})
+}
+
 func TestADamagedRecordIsReportedAndStopsNoRepair(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"rollout.json", "restore.json", "pause.json", "identity.json", "settings.json", "drift.json"} {

@@ -1,14 +1,15 @@
 package reconcile
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
-	"maps"
-	"slices"
 )
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and

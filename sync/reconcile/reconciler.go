@@ -122,6 +122,8 @@ func (run reconcileRun) confirmCommit(ctx context.Context) error {
 
 // Run is one reconcile: it plans, decides the mode, observes the cluster, assesses its health, runs the operations, and builds the
 // status. Without a plan, it still observes and repairs the cluster.
+//
+//nolint:funlen // the stages of a reconcile read from top to bottom
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	var requests awsapi.Requests
 	ctx = awsapi.WithRequests(ctx, &requests)

@@ -88,7 +88,7 @@ func update[T any](ctx context.Context, s *Store, name string, read reader[T], c
 // Put replaces a document, unless a newer release wrote it. It keeps a damaged one aside, and otherwise takes two requests. The error
 // wraps [fs.ErrExist] if another writer came between them.
 func Put[T any](ctx context.Context, s *Store, name string, value T) error {
-	data, err := format.MarshalIndent(value)
+	data, err := format.MarshalIndent(name, value)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", name, err)
 	}
@@ -130,7 +130,7 @@ func updateOnce[T any](ctx context.Context, s *Store, name string, read reader[T
 	if string(after) == "null" {
 		after = []byte("{}") // a nil map that replaces a damaged document
 	}
-	data, err := format.MarshalIndent(json.RawMessage(after))
+	data, err := format.MarshalIndent(name, json.RawMessage(after))
 	if err != nil {
 		return false, fmt.Errorf("encode %s: %w", name, err)
 	}

@@ -64,7 +64,7 @@ func (r Record) String() string {
 func (r Record) duration() time.Duration { return time.Duration(r.Seconds * float64(time.Second)) }
 
 func (r Record) marshal() []byte {
-	data, _ := format.MarshalIndent(r) // it has no field that could fail
+	data, _ := format.MarshalIndent("the lease", r) // it has no field that could fail
 	return append(data, '\n')
 }
 
