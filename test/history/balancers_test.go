@@ -38,6 +38,8 @@ type balancer struct {
 	healthy map[*instance]period
 	// mostHealthy is the most healthy targets that it has had since its nodes began to leave. It is zero before that.
 	mostHealthy int
+	// healthyBefore is mostHealthy as it was when the latest change began. Unlike that, it outlasts the change.
+	healthyBefore int
 }
 
 // addBalancers adds the load balancers of a history's traits.
@@ -313,6 +315,7 @@ func (c *cluster) recordLeavingTarget(taken *instance) {
 			b.mostHealthy = countWithoutSurge(slices.DeleteFunc(slices.Clone(c.instances), func(i *instance) bool {
 				return !b.hasHealthyTarget(i) || !i.stays()
 			}))
+			b.healthyBefore = b.mostHealthy
 		}
 	}
 }
@@ -356,11 +359,20 @@ func losesTargets(c *cluster, taken *instance) string {
 			continue
 		}
 
-		staying := 0
+		staying, ofGroup := 0, 0
 		for i := range b.healthy {
-			if !i.isOutOfService() {
-				staying++
+			if i.isOutOfService() {
+				continue
 			}
+			staying++
+			if i.group == taken.group {
+				ofGroup++
+			}
+		}
+
+		// A healthy successor stands in for the node, so it costs nothing, whatever other groups lack.
+		if size := taken.group.size(); size > 0 && ofGroup >= size && want.Groups[taken.group.name].Max >= size {
+			continue
 		}
 
 		// A Service has the nodes of all groups, and each group that may roll has a maxUnavailable of its own.
@@ -375,6 +387,45 @@ func losesTargets(c *cluster, taken *instance) string {
 		if staying < owed-unavailable && !isOnlyOne {
 			return fmt.Sprintf("Quorate took %s out of %s, which has only %d of %d healthy targets left", taken.name, b.name, staying, owed)
 		}
+	}
+	return ""
+}
+
+// findLostTargets finds a load balancer that has fewer healthy targets than before the latest change, and would have more if the nodes
+// of that change passed its health check.
+func (c *cluster) findLostTargets() string {
+	for _, b := range c.balancers {
+		isHealthy := c.region.HealthyTargets(b.arn)
+		pods := c.kube.readyPods()
+
+		healthy := 0
+		var deaf *instance
+		for _, i := range c.instances {
+			shouldServe := i.isServing() && !i.isOutOfService() && c.isRegistered(b.arn, i) && (!b.followsPods || slices.Contains(pods, i.ID))
+			switch {
+			case isHealthy[i.ID]:
+				healthy++
+			case shouldServe && i.Type == typeBadTarget && !isPool(i.group.name):
+				deaf = i
+			}
+		}
+
+		if deaf != nil && healthy < b.healthyBefore && !c.operator.head().ignores(b) {
+			return fmt.Sprintf("%s has %d of %d healthy targets, because %s fails its health check", b.name, healthy, b.healthyBefore, deaf.name)
+		}
+	}
+	return ""
+}
+
+// succeedsWithoutTargets finds a change that ends well although it has cost a load balancer its targets. A node that fails later, such
+// as one that an autoscaler adds, is another matter.
+func succeedsWithoutTargets(c *cluster) string {
+	if !c.showsSynced() {
+		c.hasLostTargets = c.findLostTargets() != ""
+		return ""
+	}
+	if lost := c.findLostTargets(); lost != "" && c.hasLostTargets {
+		return "the cluster is Synced, but " + lost
 	}
 	return ""
 }

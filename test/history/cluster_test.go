@@ -24,7 +24,9 @@ type cluster struct {
 	karpenter *karpenter
 	operator  *operator
 	balancers []*balancer
-	ledger    planLedger
+	// hasLostTargets is the result of findLostTargets when the cluster last was not Synced.
+	hasLostTargets bool
+	ledger         planLedger
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups []*group

@@ -89,6 +89,7 @@ var rules = []rule{
 	{name: "healthy-application", class: truth, cluster: hidesBrokenApplication, within: progressDeadline + slack},
 	{name: "healthy-template", class: truth, group: hidesDeadTemplate, within: twoFailedJoins + slack},
 	{name: "healthy-group", class: truth, cluster: hidesDeletedGroup, within: reactionTime},
+	{name: "synced-targets", class: truth, cluster: succeedsWithoutTargets, within: reactionTime},
 	{name: "synced-port", class: truth, cluster: hidesOpenPort, within: driftInterval + slack},
 	{name: "synced-rule", class: truth, cluster: hidesDeletedRule, within: driftInterval + slack},
 	{name: "reason", class: truth, cluster: showsLongReason},
