@@ -87,6 +87,9 @@ func assess(observed evidence, previous Report) Report {
 	if observed.FailingCheck.IsSet() {
 		a.addFinding(Degraded, observed.FailingCheck)
 	}
+	if observed.MissingTargets.IsSet() {
+		a.addFinding(Degraded, observed.MissingTargets)
+	}
 
 	if hasDowntime && a.overallState() != Healthy {
 		return a.reportDowntime()

@@ -62,6 +62,8 @@ type Settings struct {
 	CanProbeEtcd bool
 	// FailingCheck describes a user's own health check, from quorate.yaml, that passed before the latest rollout, and fails now.
 	FailingCheck condition.Condition
+	// MissingTargets describes a load balancer that a change has left short of healthy targets, as of the last reconcile.
+	MissingTargets condition.Condition
 	// Unrecovered are the workloads that lacked pods after a drain when the rollout was last tracked.
 	Unrecovered Evictions
 	Intent      Intent

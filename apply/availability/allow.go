@@ -85,26 +85,38 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 	}
 
 	// A node that Quorate has cordoned stays healthy until a Service's controller has reacted, but it must not be counted on.
-	left, lost, draining := 0, 0, 0
+	left, leftInGroup, lost, draining := 0, 0, 0, 0
 	unhealthy := ""
 	for id, worker := range r.Workers {
 		state := balancer.Targets[id]
 		mayServe := worker.Ready && !worker.Draining && balancer.MayTarget(r.group)
 
+		// A restart of the ingress fails the check of one node after the other. Each would be free to go for good in that moment.
+		_, hasServed := slices.BinarySearch(owed[balancer.Ref].Served, id)
+		mayRecover := hasServed && mayServe && !balancer.FollowsPods() && state != "" && !state.IsDraining() && state != actual.TargetUnused
+
 		switch {
 		case balancer.Err != nil && r.leaves[id] && mayServe:
 			return wait("cannot be read: " + awscall.Explain(balancer.Err))
-		case state == actual.TargetHealthy && r.leaves[id]:
+		case r.leaves[id] && (state == actual.TargetHealthy || mayRecover):
 			lost++
 		case state == actual.TargetHealthy && worker.Draining:
 			draining++
 		case state == actual.TargetHealthy:
 			left++
-		case state != "" && !worker.Draining:
+			if worker.Group == r.group {
+				leftInGroup++
+			}
+		case state != "" && state != actual.TargetUnused && !worker.Draining:
 			unhealthy = max(unhealthy, id)
 		}
 	}
 	if lost == 0 {
+		return condition.Condition{}
+	}
+
+	// If a healthy successor stands in for each of them, their group still gives all that it can, whatever other groups lack.
+	if group := r.Groups[r.group]; group.Size > 0 && group.Wanted >= group.Size && leftInGroup >= group.Size {
 		return condition.Condition{}
 	}
 

@@ -71,9 +71,10 @@ type allowCase struct {
 	groups    groups
 	workers   workers
 	balancers []Balancer
-	// owed and neverHealthy are what has been recorded for shop.
+	// owed, neverHealthy and served are what has been recorded for shop.
 	owed         int
 	neverHealthy []topology.Ref
+	served       []string
 	leaving      []string
 
 	want     condition.MessageID
@@ -88,7 +89,7 @@ func runAllowCases(t *testing.T, cases []allowCase) {
 			now := Observation{Groups: tc.groups, Workers: tc.workers, Balancers: tc.balancers}
 			leaving := slices.Clone(tc.leaving)
 
-			got := Allow(now, Owed{shop: {Targets: tc.owed, NeverHealthy: tc.neverHealthy}}, leaving)
+			got := Allow(now, Owed{shop: {Targets: tc.owed, NeverHealthy: tc.neverHealthy, Served: tc.served}}, leaving)
 
 			if got.MessageID != tc.want {
 				t.Errorf("Allow() = %q (%s), want %q", got.MessageID, got, tc.want)
@@ -351,6 +352,93 @@ func TestALoadBalancerKeepsWhatItIsOwed(t *testing.T) {
 			want:      condition.TargetsNeeded,
 		},
 	})
+}
+
+func TestOnlyASuccessorFreesANodeThatHasServed(t *testing.T) {
+	blueAndGreen := groups{nodes: sized(2).shrinkingTo(0), renamed: sized(2)}
+	both := workers{"a": ready(nodes), "b": ready(nodes), "x": ready(renamed), "y": ready(renamed)}
+	notReady := workers{"a": {Group: nodes}, "b": ready(nodes), "x": ready(renamed), "y": ready(renamed)}
+	surged := workers{"a": ready(nodes), "b": ready(nodes), "new": ready(nodes), "x": ready(batch)}
+
+	runAllowCases(t, []allowCase{
+		{
+			name:      "a Ready node stays in a short load balancer, although it fails its check just now",
+			groups:    blueAndGreen,
+			workers:   both,
+			balancers: ofService(targets{"a": unhealthy, "b": healthy, "x": unhealthy, "y": unhealthy}),
+			owed:      2,
+			served:    []string{"a", "b"},
+			leaving:   []string{"a"},
+			want:      condition.TargetsNeeded,
+		},
+		{
+			name:      "it leaves once the load balancer has what it is owed",
+			groups:    blueAndGreen,
+			workers:   both,
+			balancers: ofService(targets{"a": unhealthy, "b": healthy, "x": healthy, "y": unhealthy}),
+			owed:      2,
+			served:    []string{"a", "b"},
+			leaving:   []string{"a"},
+		},
+		{
+			name:      "it leaves if it is not Ready",
+			groups:    blueAndGreen,
+			workers:   notReady,
+			balancers: ofService(targets{"a": unhealthy, "b": healthy, "x": unhealthy, "y": unhealthy}),
+			owed:      2,
+			served:    []string{"a", "b"},
+			leaving:   []string{"a"},
+		},
+		{
+			name:      "a healthy successor frees a node, whatever another group lacks",
+			groups:    groups{nodes: sized(2), batch: sized(1)},
+			workers:   surged,
+			balancers: ofService(targets{"a": healthy, "b": healthy, "new": healthy, "x": unhealthy}),
+			owed:      3,
+			leaving:   []string{"a"},
+		},
+		{
+			name:      "a surge in a zone that the load balancer lacks does not keep the old nodes for ever",
+			groups:    groups{nodes: sized(2)},
+			workers:   workers{"a": ready(nodes), "b": ready(nodes), "new": ready(nodes)},
+			balancers: ofService(targets{"a": healthy, "b": healthy, "new": actual.TargetUnused}),
+			owed:      2,
+			leaving:   []string{"a"},
+		},
+		{
+			name:      "but it never frees the last target",
+			groups:    groups{nodes: sized(1)},
+			workers:   workers{"a": ready(nodes), "new": ready(nodes)},
+			balancers: ofService(targets{"a": healthy, "new": actual.TargetUnused}),
+			owed:      1,
+			leaving:   []string{"a"},
+			want:      condition.TargetsNeeded,
+		},
+	})
+}
+
+func TestListMissing(t *testing.T) {
+	withHosts := func(balancers []Balancer, id string) []Balancer {
+		balancers[0].Hosts = map[string]bool{id: true}
+		return balancers
+	}
+
+	for name, tc := range map[string]struct {
+		balancers []Balancer
+		owed      int
+		want      []string
+	}{
+		"it has what it is owed":            {balancers: ofService(targets{"a": healthy, "b": unhealthy}), owed: 1},
+		"a node is unhealthy":               {balancers: ofService(targets{"a": healthy, "b": unhealthy}), owed: 2, want: []string{"b"}},
+		"a node is not registered":          {balancers: attached(targets{"a": healthy}, nodes), owed: 2, want: []string{"b"}},
+		"a node is in a zone that it lacks": {balancers: ofService(targets{"a": healthy, "b": actual.TargetUnused}), owed: 2},
+		"only the pod's node should serve":  {balancers: withHosts(local(1, targets{"a": unhealthy, "b": unhealthy}), "b"), owed: 1, want: []string{"b"}},
+	} {
+		now := Observation{Groups: groups{nodes: sized(2)}, Workers: workers{"a": ready(nodes), "b": ready(nodes)}}
+		if got := now.ListMissing(tc.balancers[0], Owed{shop: {Targets: tc.owed}}); !slices.Equal(got, tc.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
 }
 
 func TestALoadBalancerIsOwedItsTargetsAcrossGroups(t *testing.T) {

@@ -54,6 +54,8 @@ type Balancer struct {
 	Pods int
 	// Nodes is how many nodes those pods can make healthy. It is less than Pods while some of them share a node.
 	Nodes int
+	// Hosts has the IDs of the instances that run a ready one of those pods.
+	Hosts map[string]bool
 }
 
 // FollowsPods reports whether a node is healthy in it only while the node runs one of certain pods.
@@ -183,5 +185,12 @@ func observeBalancer(seen actual.Kubernetes, balancer actual.Balancer) Balancer 
 		observed.Pods += count
 	}
 	observed.Nodes = min(observed.Pods, len(nodes)+max(0, observed.Pods-ready))
+
+	if len(nodes) > 0 {
+		observed.Hosts = map[string]bool{}
+		for id, node := range seen.Nodes.ByInstance {
+			observed.Hosts[id] = nodes[node.Name]
+		}
+	}
 	return observed
 }

@@ -52,7 +52,17 @@ func (now Observation) advanceOwed(balancer Balancer, owed Owed) input.Owed {
 			neverHealthy = append(neverHealthy, ref)
 		}
 	}
-	return input.Owed{Targets: max(recorded.Targets, present), NeverHealthy: topology.SortRefs(neverHealthy)}
+
+	var served []string
+	for id := range now.Workers {
+		_, hasServed := slices.BinarySearch(recorded.Served, id)
+		if !balancer.FollowsPods() && (hasServed || balancer.Targets[id] == actual.TargetHealthy) {
+			served = append(served, id)
+		}
+	}
+	slices.Sort(served)
+
+	return input.Owed{Targets: max(recorded.Targets, present), NeverHealthy: topology.SortRefs(neverHealthy), Served: served}
 }
 
 // countHealthy counts the healthy targets in each group that has any. Instances of other clusters are left out.
@@ -88,7 +98,42 @@ func (now Observation) countOwed(balancer Balancer, owed Owed) int {
 	}
 
 	// If all of those go, the others must take over.
-	return min(entry.Targets, cmp.Or(wanted, others))
+	wanted = cmp.Or(wanted, others)
+
+	// Auto Scaling chooses the zone of a surge. If the load balancer is not in that zone, the node can never stand in for an old one, and
+	// would keep all of them in service. So it is not among those that are wanted, unless it is the last.
+	usable := wanted
+	for id, worker := range now.Workers {
+		if worker.IsAvailable() && now.Groups[worker.Group].Wanted > 0 && balancer.Targets[id] == actual.TargetUnused {
+			usable--
+		}
+	}
+	return min(entry.Targets, wanted, max(1, usable))
+}
+
+// ListMissing returns the IDs of the workers that would give a load balancer what it is owed, and do not: they should be healthy in it.
+// It returns none while the load balancer has all that it is owed.
+func (now Observation) ListMissing(balancer Balancer, owed Owed) (ids []string) {
+	healthy := 0
+	for id, worker := range now.Workers {
+		shouldServe := balancer.MayTarget(worker.Group) && !slices.Contains(owed[balancer.Ref].NeverHealthy, worker.Group)
+		if balancer.FollowsPods() {
+			shouldServe = balancer.MayTarget(worker.Group) && balancer.Hosts[id]
+		}
+
+		switch state := balancer.Targets[id]; {
+		case state == actual.TargetHealthy && !worker.Draining:
+			healthy++
+		case state != actual.TargetUnused && shouldServe && worker.IsAvailable() && now.Groups[worker.Group].Role == topology.Worker:
+			ids = append(ids, id)
+		}
+	}
+
+	if healthy >= now.countOwed(balancer, owed) {
+		return nil
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // ListServing returns the groups whose nodes should be healthy in a load balancer: those that have a healthy target. If it has fewer

@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -74,7 +76,7 @@ func TestUpdateOwedKeepsTheMostHealthyTargets(t *testing.T) {
 			}
 			before := maps.Clone(tc.before)
 
-			if diff := cmp.Diff(tc.want, UpdateOwed(before, now)); diff != "" {
+			if diff := cmp.Diff(tc.want, UpdateOwed(before, now), cmpopts.IgnoreFields(input.Owed{}, "Served")); diff != "" {
 				t.Errorf("UpdateOwed() (-want +got):\n%s", diff)
 			}
 			if !cmp.Equal(before, tc.before) {
@@ -133,5 +135,18 @@ func TestWhichGroupsServeALoadBalancer(t *testing.T) {
 				t.Errorf("ListServing() (-want +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+func TestUpdateOwedRemembersTheRunningNodesThatHaveServed(t *testing.T) {
+	now := Observation{
+		Groups:    groups{nodes: sized(3)},
+		Workers:   workers{"failing": ready(nodes), "new": ready(nodes), "never": ready(nodes)},
+		Balancers: ofService(targets{"failing": unhealthy, "new": healthy, "never": unhealthy}),
+	}
+
+	got := UpdateOwed(Owed{shop: {Targets: 2, Served: []string{"failing", "gone"}}}, now)
+	if diff := cmp.Diff([]string{"failing", "new"}, got[shop].Served); diff != "" {
+		t.Error(diff)
 	}
 }

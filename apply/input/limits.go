@@ -54,4 +54,6 @@ type Owed struct {
 	// NeverHealthy has the worker groups that it has always had, and never with a healthy target. It is sorted, and only set for the
 	// load balancer of a Service.
 	NeverHealthy []topology.Ref `json:"neverHealthy,omitempty"`
+	// Served has the IDs of the running instances that have been healthy in it, sorted. It is empty if its targets follow pods.
+	Served []string `json:"served,omitempty"`
 }

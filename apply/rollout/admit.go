@@ -116,6 +116,8 @@ func (a *assessment) listBlockers(instance subject, drains bool) []condition.Con
 			return false // an unready instance does not block its own replacement
 		case mayOverlap && strings.HasPrefix(other.id, evictedPrefix) && other.isOnSchedule():
 			return false // waves and disruption budgets set the pace of a workload that is only moving
+		case strings.HasPrefix(other.id, targetPrefix) && !other.isOverdue:
+			return false // the gate sets the pace while a target is only starting
 		case other.role == topology.Worker && other.watch.Problem.Node && isolated:
 			return false // it counts against its group's maxUnavailable
 		case other.isUnchanged && isolated:

@@ -52,6 +52,7 @@ func compareWithBaseline(v *view, record *Record, ledger *eviction.Ledger) *comp
 
 	if c.record.Active {
 		c.findTargetProblems()
+		c.findMissingTargets()
 	}
 	for workload, failure := range ledger.ReopenFailing() {
 		c.addProblem(evictedPrefix+workload, newShortfall(workload, failure))
@@ -131,7 +132,9 @@ func (c *comparison) findTargetProblems() {
 
 		problem := Problem{IgnoreAs: availability.IgnoreAs(balancer.Balancer), Starting: true, Target: true}
 		for id, instance := range c.instances {
-			if !served[instance.Owner()] || balancer.Targets[id] == actual.TargetHealthy || !c.mustBeHealthyTarget(instance) {
+			// A target in a zone that the load balancer lacks is unused, whatever runs on it.
+			isFine := balancer.Targets[id] == actual.TargetHealthy || balancer.Targets[id] == actual.TargetUnused
+			if !served[instance.Owner()] || isFine || !c.mustBeHealthyTarget(instance) {
 				continue
 			}
 
@@ -143,6 +146,42 @@ func (c *comparison) findTargetProblems() {
 				problem.Unknown = true
 			}
 			c.addProblem(id, problem)
+		}
+	}
+}
+
+// findMissingTargets checks the outcome of the change, whatever the gate has allowed: it records a problem for each of its nodes that
+// leaves a load balancer with less than it is owed. An older node that fails is no debt of the change.
+//
+// Say the only pod of a Service with externalTrafficPolicy: Local moves to a new node that the load balancer cannot reach. The node was
+// validated before it had the pod, the pod is ready, and no step is left for the gate to refuse.
+func (c *comparison) findMissingTargets() {
+	// Without the pods, a node that rightly has none of them would be blamed. So each problem keeps its last state.
+	if c.CheckPodsKnown().IsSet() {
+		for id, watch := range c.record.Watches {
+			if strings.HasPrefix(id, targetPrefix) && watch.Successes == 0 {
+				c.addProblem(id, watch.Problem)
+			}
+		}
+		return
+	}
+
+	for _, balancer := range c.workers.Balancers {
+		err := cmp.Or(balancer.Err, c.in.Kubernetes.LocalServicesErr)
+		for _, id := range c.workers.ListMissing(balancer, c.in.Limits.Owed) {
+			instance, isMember := c.instances[id]
+			if !isMember || c.record.Baseline.Instances[id] || !c.record.Touched[instance.Owner()] || c.isIgnored(id) {
+				continue
+			}
+
+			problem := Problem{IgnoreAs: availability.IgnoreAs(balancer.Balancer), Starting: true, Unknown: err != nil}
+			problem.Short = "load balancer " + balancer.Name() + " lacks healthy targets"
+			problem.Text = "load balancer " + balancer.Name() + " has fewer healthy targets than before, and instance " + id + " is none"
+			if err != nil {
+				problem.Short = "the target health of " + balancer.Name() + " cannot be judged"
+				problem.Text = problem.Short + ": " + err.Error()
+			}
+			c.addProblem(targetPrefix+id, problem)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package rollout
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -35,6 +36,12 @@ func (r Record) isOnlyBooting(in input.Cluster, plan planSummary) bool {
 	awaitsPods := r.Workloads.Has(eviction.Entry.IsAwaited) || !r.Removal.Halt.At.IsZero()
 	if !isInProgress || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
 		return false
+	}
+
+	for id := range r.Watches {
+		if strings.HasPrefix(id, targetPrefix) {
+			return false
+		}
 	}
 
 	// A bake time must see the pods that crash during it.

@@ -160,6 +160,8 @@ type Summary struct {
 	Transient bool
 	// FailingCheck is a check of quorate.yaml that passed before the latest rollout, and fails after it.
 	FailingCheck condition.Condition
+	// MissingTargets is a load balancer that the change has left with less than it is owed, for longer than quorate.dev/ready-within.
+	MissingTargets condition.Condition
 	// RolloutActive is set from the first step of a rollout until it is verified.
 	RolloutActive bool
 	// Warnings name what was failing before the rollout, and still is.
@@ -205,6 +207,9 @@ func (s *State) Summarize() Summary {
 		isFailingCheck := strings.HasPrefix(failing.id, checkPrefix) && !failing.Unknown
 		if isFailingCheck && !s.Record.Active { // a rollout reports it by halting
 			summary.FailingCheck = degraded
+		}
+		if strings.HasPrefix(failing.id, targetPrefix) && failing.isOverdue {
+			summary.MissingTargets = condition.Of(condition.TargetsMissing, "why", failing.Long(), "id", failing.IgnoreAs)
 		}
 	}
 	return summary

@@ -63,6 +63,15 @@ var (
 			"recovers on a new node, or is in quorate.dev/ignore-health.",
 	})
 
+	TargetsMissing = CodeHealthRegressed.define("TargetsMissing", message{
+		actor:         Operator,
+		text:          "{why}",
+		remedy:        "revert the change, let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
+		forwardRemedy: "let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
+		explanation: "A change is done only when each load balancer has as many healthy targets as before it, or as many as there are nodes " +
+			"or pods for it. A new node that should be one has not become healthy in time.",
+	})
+
 	WorkloadDown = CodeHealthRegressed.define("WorkloadDown", message{
 		actor:         Operator,
 		text:          "{id} has no ready pod: {why}",

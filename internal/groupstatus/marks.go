@@ -310,7 +310,13 @@ func (s Surge) IsSet() bool { return s != Surge{} }
 
 // Remaining returns how much of a group's desired capacity is surge. Whoever lowers that capacity, or raises the minimum size, uses
 // up the surge first.
+//
+// So does whoever raises it. AWS does not say whether 5 means "two more" or "five in all", and an idle node is cheaper than a missing
+// one.
 func (s Surge) Remaining(minSize, desired int) int {
+	if desired > s.Size+s.Count {
+		return 0
+	}
 	return max(0, min(s.Count, desired-max(s.Size, minSize)))
 }
 

@@ -18,7 +18,7 @@ func TestASurgeIsReadFromTheSizesOfItsGroup(t *testing.T) {
 		{name: "the service was killed before it raised the group", min: 4, desired: 4, max: 4, wantRemaining: 0, wantMax: 4},
 		{name: "an instance has ended without a replacement", min: 4, desired: 5, max: 6, wantRemaining: 1, wantMax: 4},
 		{name: "a higher minimum size takes the surge over", min: 6, desired: 6, max: 6, wantRemaining: 0, wantMax: 4},
-		{name: "an operator has scaled the group up", min: 4, desired: 9, max: 9, wantRemaining: 2, wantMax: 9},
+		{name: "an operator has scaled the group up", min: 4, desired: 9, max: 9, wantRemaining: 0, wantMax: 9},
 		{name: "an operator has scaled the group down", min: 1, desired: 2, max: 2, wantRemaining: 0, wantMax: 2},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

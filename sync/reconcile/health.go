@@ -64,6 +64,7 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 	if result.Err == nil {
 		summary := in.Rollout.Summarize()
 		next.settings.FailingCheck = summary.FailingCheck
+		next.settings.MissingTargets = summary.MissingTargets
 		next.launching = listLaunchingGroups(result)
 		isNewCommit := result.Planned.Drift != nil && !result.Planned.Drift.PreviouslyApplied
 		appliesChange := result.Mode.AppliesPlan() && (isNewCommit || !result.Planned.Plan.Empty())
