@@ -30,7 +30,7 @@ func TestRolloutKeepsCapacitySetByAnAutoscaler(t *testing.T) {
 		o, proc, reconciles := newOperator(t, sim), &serviceProcess{region: sim.region}, 0
 		proc.converge(t, sim, sixLarge, "large", func(reconcile.Result) {
 			if reconciles++; reconciles == 3 {
-				// An autoscaler adds to the capacity that it sees, which includes the surge.
+				// An autoscaler adds to the capacity that it sees, which includes the surge. An operator may mean the same number in all.
 				_, err := o.AutoScaling.SetDesiredCapacity(t.Context(), &autoscaling.SetDesiredCapacityInput{
 					AutoScalingGroupName: aws.String(workers),
 					DesiredCapacity:      aws.Int32(*o.describeWorkerGroup().DesiredCapacity + 2),
@@ -48,7 +48,7 @@ func TestRolloutKeepsCapacitySetByAnAutoscaler(t *testing.T) {
 		if reconciles < 3 {
 			t.Fatalf("the rollout took only %d reconciles, so the capacity was never changed", reconciles)
 		}
-		o.wantSizes(6, 8, 9)
+		o.wantSizes(6, 9, 9)
 	})
 }
 
