@@ -51,6 +51,7 @@ func TestHaltIsRecordedAtTheDeadlineAndBeforeTheRollback(t *testing.T) {
 		s.runUntilHalted()
 		a := s.zones["a"]
 		want := groupstatus.Halt{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", LastGoodVersion: "1"}
+		want.Launch = topology.LaunchSettings{}.Digest() // the scenario has no manifests
 		if got := s.marks("a").Halt; got.String() != want.String() || a.pinned != "2" {
 			t.Errorf("halt tag = %q with version %s pinned, want %q with version 2", got, a.pinned, want)
 		}

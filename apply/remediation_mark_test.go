@@ -11,12 +11,12 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-func TestMalformedHaltTagIsRemovedWithoutARollback(t *testing.T) {
+func TestMalformedHaltTagIsNeitherRemovedNorRolledBack(t *testing.T) {
 	for _, value := range []string{"", "true", "= ==", "for=new good=6", "at=yesterday for=new good=6"} {
 		n := failingNode(time.Hour, nodeRecovered)
 		n.Marks = groupstatus.ParseMarks(topology.Tags{topology.TagHalted: value})
-		if a := apply.Remediate(n); a.Verb != action.VerbClearMarks {
-			t.Errorf("tag %q leads to %q: %s; want ClearMarks", value, a.Verb, a.Reason)
+		if a := apply.Remediate(n); a.Verb != "" {
+			t.Errorf("tag %q leads to %q: %s; want nothing", value, a.Verb, a.Reason)
 		}
 	}
 }

@@ -134,7 +134,7 @@ func TestRolloutHaltsOnceAndRollsBackOnce(t *testing.T) {
 	advised := checkAllSequences(t, started, 5, func(s scenario, n input.ControlPlaneGroup, a action.Remediation) []rule {
 		last := s.instanceHistory[len(s.instanceHistory)-1]
 		failing, unverified := last == 'x' || last == 'p', s.halts == 0 && !strings.Contains(s.history, "w")
-		halt := groupstatus.Halt{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6"}
+		halt := groupstatus.Halt{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6", Launch: topology.LaunchSettings{}.Digest()}
 		return []rule{
 			{"a template that never worked halts as soon as its time is over and two witnesses agree", (a.Verb == action.VerbHalt) != (unverified && failing && len(s.history) > 1)},
 			{"no instance is ended while its template is unproven", a.Verb == action.VerbTerminate && unverified},

@@ -133,7 +133,9 @@ func startController(t *testing.T, env *testEnv) {
 	env.stop = stop
 	cfg := env.config(t, sched)
 	cfg.Auditor = env.auditor
-	go newController(cfg).Run(ctx)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait) // before its documents' folders are removed
+	running.Go(func() { newController(cfg).Run(ctx) })
 	t.Cleanup(func() { stop(); synctest.Wait() })
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,7 +48,11 @@ func TestWatchdogNamesOnlyTheControllerLoopThatHangs(t *testing.T) {
 				c.setUp(env, &cfg)
 
 				var loops watchdog.Watchdog
-				go watchdog.Do(watchdog.NewContext(t.Context(), &loops), "leader election", newController(cfg).Run)
+				var running sync.WaitGroup
+				t.Cleanup(running.Wait) // before its documents' folders are removed
+				running.Go(func() {
+					watchdog.Do(watchdog.NewContext(t.Context(), &loops), "leader election", newController(cfg).Run)
+				})
 				time.Sleep(2 * watchdog.Timeout)
 
 				if got := fmt.Sprint(loops.Check()); !strings.HasSuffix(got, c.want) {

@@ -90,38 +90,26 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 	}
 
 	// A node that Quorate has cordoned stays healthy until a Service's controller has reacted, but it must not be counted on.
-	left, leftInGroup, lost, draining := 0, 0, 0, 0
+	left, lost, draining := 0, 0, 0
 	unhealthy := ""
 	for id, worker := range r.Workers {
 		state := balancer.Targets[id]
 		mayServe := worker.Ready && !worker.Draining && balancer.MayTarget(r.group)
 
-		// A restart of the ingress fails the check of one node after the other. Each would be free to go for good in that moment.
-		_, hasServed := slices.BinarySearch(owed[balancer.Ref].Served, id)
-		mayRecover := hasServed && mayServe && !balancer.FollowsPods() && state != "" && !state.IsDraining() && state != actual.TargetUnused
-
 		switch {
 		case balancer.Err != nil && r.leaves[id] && mayServe:
 			return wait("cannot be read: " + awscall.Explain(balancer.Err))
-		case r.leaves[id] && (state == actual.TargetHealthy || mayRecover):
+		case r.leaves[id] && (state == actual.TargetHealthy || (mayServe && mayRecover(balancer, owed, id))):
 			lost++
 		case state == actual.TargetHealthy && worker.Draining:
 			draining++
 		case state == actual.TargetHealthy:
 			left++
-			if worker.Group == r.group {
-				leftInGroup++
-			}
 		case state != "" && state != actual.TargetUnused && !worker.Draining:
 			unhealthy = max(unhealthy, id)
 		}
 	}
-	if lost == 0 {
-		return condition.Condition{}
-	}
-
-	// If a healthy successor stands in for each of them, their group still gives all that it can, whatever other groups lack.
-	if group := r.Groups[r.group]; group.Size > 0 && group.Wanted >= group.Size && leftInGroup >= group.Size {
+	if lost == 0 || r.hasSuccessors(balancer) {
 		return condition.Condition{}
 	}
 
@@ -149,6 +137,28 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 		why += fmt.Sprintf("; %s is %s", unhealthy, balancer.Targets[unhealthy])
 	}
 	return wait(why)
+}
+
+// mayRecover reports whether a target has served during the change, and only fails its check just now. A restart of the ingress does
+// that to one node after the other, and each would otherwise be free to go for good in that moment.
+func mayRecover(balancer Balancer, owed Owed, id string) bool {
+	state := balancer.Targets[id]
+	_, hasServed := slices.BinarySearch(owed[balancer.Ref].Served, id)
+	return hasServed && !balancer.FollowsPods() && state != "" && !state.IsDraining() && state != actual.TargetUnused
+}
+
+// hasSuccessors reports whether a healthy target stands in for each worker that leaves. Their group then still gives the load balancer
+// all that it can, whatever other groups lack.
+func (r request) hasSuccessors(balancer Balancer) bool {
+	left := 0
+	for id, worker := range r.Workers {
+		if worker.Group == r.group && balancer.Targets[id] == actual.TargetHealthy && !worker.Draining && !r.leaves[id] {
+			left++
+		}
+	}
+
+	group := r.Groups[r.group]
+	return group.Size > 0 && group.Wanted >= group.Size && left >= group.Size
 }
 
 // checkZones returns a wait if Auto Scaling would rebalance the zones. It then terminates an instance of its own choice, without a

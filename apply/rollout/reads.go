@@ -33,15 +33,9 @@ func (r Record) NeedsAllPods(in input.Cluster, nodes actual.Nodes) bool {
 func (r Record) isOnlyBooting(in input.Cluster, plan planSummary) bool {
 	appliesSameChange := in.Mode.AppliesPlan() && r.Digest == plan.digest
 	isInProgress := r.Active && r.Baseline.Observed && appliesSameChange
-	awaitsPods := r.Workloads.Has(eviction.Entry.IsAwaited) || !r.Removal.Halt.At.IsZero()
+	awaitsPods := r.Workloads.Has(eviction.Entry.IsAwaited) || !r.Removal.Halt.At.IsZero() || r.awaitsTargets()
 	if !isInProgress || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
 		return false
-	}
-
-	for id := range r.Watches {
-		if strings.HasPrefix(id, targetPrefix) {
-			return false
-		}
 	}
 
 	// A bake time must see the pods that crash during it.
@@ -116,4 +110,14 @@ func weighObservation(in input.Cluster) int {
 		return 2
 	}
 	return 1
+}
+
+// awaitsTargets reports whether a load balancer lacks a target. Only the pods say which nodes should be one.
+func (r Record) awaitsTargets() bool {
+	for id := range r.Watches {
+		if strings.HasPrefix(id, targetPrefix) {
+			return true
+		}
+	}
+	return false
 }

@@ -57,7 +57,7 @@ func TestABudgetIsABlockerOnlyIfTheRolloutWouldWaitForIt(t *testing.T) {
 			planned.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{group.Ref(): {ForceAfter: tc.forceAfter}}
 			planned.nodes.ByInstance = map[string]kube.Node{instance.ID: {Name: "node-1"}}
 			if tc.rolledFrom != "" {
-				mark := groupstatus.RollbackPoint{Version: tc.rolledFrom}
+				mark := groupstatus.RollbackPoint{At: time.Now(), Version: tc.rolledFrom}
 				planned.State.Facts.Marks = map[topology.Ref]groupstatus.Marks{group.Ref(): groupstatus.ParseMarks(topology.Tags{topology.TagRolledFrom: mark.String()})}
 			}
 
