@@ -133,9 +133,7 @@ func startController(t *testing.T, env *testEnv) {
 	env.stop = stop
 	cfg := env.config(t, sched)
 	cfg.Auditor = env.auditor
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait) // before its documents' folders are removed
-	running.Go(func() { newController(cfg).Run(ctx) })
+	go newController(cfg).Run(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
 }
 

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 )
 
 // privilegedPortOffset is added to ports below 1024, which an unprivileged user cannot bind.
@@ -83,4 +84,18 @@ func (n Network) Listen(ctx context.Context, simulated netip.AddrPort) (net.List
 		return nil, fmt.Errorf("listen for %s: %w", simulated, err)
 	}
 	return l, nil
+}
+
+// AllowLoopback returns a dialer that connects to this host's own addresses itself, and leaves all others to dial. A local trial may
+// have its own Kubernetes API there, and no VPC can have such an address.
+func AllowLoopback(dial DialFunc) DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if port, isLocalhost := strings.CutPrefix(address, "localhost:"); isLocalhost {
+			address = "127.0.0.1:" + port // no resolver is asked
+		}
+		if to, err := netip.ParseAddrPort(address); err == nil && to.Addr().IsLoopback() {
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+		return dial(ctx, network, address)
+	}
 }

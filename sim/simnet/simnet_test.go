@@ -80,3 +80,23 @@ func TestDialerFindsTheListenerOfASimulatedAddress(t *testing.T) {
 		t.Errorf("read %q, %v; want hello and no error", got, err)
 	}
 }
+
+func TestAllowLoopbackDialsOnlyThisHost(t *testing.T) {
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	_, port, _ := net.SplitHostPort(listener.Addr().String())
+
+	dial := AllowLoopback(func(context.Context, string, string) (net.Conn, error) { return nil, ErrNotSimulated })
+	for host, want := range map[string]error{"127.0.0.1": nil, "localhost": nil, "192.0.2.7": ErrNotSimulated, "host.invalid": ErrNotSimulated} {
+		conn, err := dial(t.Context(), "tcp", net.JoinHostPort(host, port))
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got the error %v, want %v", host, err, want)
+		}
+		if err == nil {
+			conn.Close()
+		}
+	}
+}

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/sim/simnet"
 )
 
-// dial connects to an instance or a load balancer of the region. It also resolves the names that dns-controller would have set.
+// dial connects to an instance or a load balancer of the region, or to this host. It also resolves the names that dns-controller would have set.
 func (r *Running) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -28,7 +28,7 @@ func (r *Running) dial(ctx context.Context, network, address string) (net.Conn, 
 		}
 		address = net.JoinHostPort(found[0].String(), port)
 	}
-	return r.Region.DialContext(ctx, network, address)
+	return simnet.AllowLoopback(r.Region.DialContext)(ctx, network, address)
 }
 
 // reportRefusals returns a dialer that tells out, once, of each destination outside the simulation. A SOCKS5 reply has no text,

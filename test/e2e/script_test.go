@@ -171,7 +171,7 @@ func setUpScriptEnv(env *testscript.Env) error {
 	}
 
 	// Without a proxy, a command that lacks --proxy would probe the simulated addresses and names on the real network.
-	proxy, stop, err := startProxyTo()
+	proxy, stop, err := startLoopbackProxy()
 	if err != nil {
 		return err
 	}

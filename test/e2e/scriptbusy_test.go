@@ -39,14 +39,7 @@ func startMirroredKubernetes(t *testing.T, ts *testscript.TestScript) *kubetest.
 	runDuringScript(t, ts, func(ctx context.Context) error { return api.MirrorNodes(ctx, simulated) })
 
 	ts.Setenv("KUBECONFIG", api.Kubeconfig(t))
-	kubectl := testprocess.Path("kubernetes/kubectl")
-	ts.Check(ts.Exec(kubectl, "config", "rename-context", "test", "small.example.com"))
-
-	// The region's proxy refuses this API server, which is not simulated. A kubeconfig's own proxy takes precedence over --proxy.
-	proxy, stop, err := startProxyTo(strings.TrimPrefix(api.Config.Host, "https://"))
-	ts.Check(err)
-	t.Cleanup(stop)
-	ts.Check(ts.Exec(kubectl, "config", "set-cluster", "test", "--proxy-url", proxy))
+	ts.Check(ts.Exec(testprocess.Path("kubernetes/kubectl"), "config", "rename-context", "test", "small.example.com"))
 	return api
 }
 
