@@ -89,8 +89,8 @@ func TestAllowLoopbackDialsOnlyThisHost(t *testing.T) {
 	defer listener.Close()
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
 
-	dial := AllowLoopback(func(context.Context, string, string) (net.Conn, error) { return nil, ErrNotSimulated })
-	for host, want := range map[string]error{"127.0.0.1": nil, "localhost": nil, "192.0.2.7": ErrNotSimulated, "host.invalid": ErrNotSimulated} {
+	dial := simnet.AllowLoopback(func(context.Context, string, string) (net.Conn, error) { return nil, simnet.ErrNotSimulated })
+	for host, want := range map[string]error{"127.0.0.1": nil, "localhost": nil, "192.0.2.7": simnet.ErrNotSimulated, "host.invalid": simnet.ErrNotSimulated} {
 		conn, err := dial(t.Context(), "tcp", net.JoinHostPort(host, port))
 		if !errors.Is(err, want) {
 			t.Errorf("%s: got the error %v, want %v", host, err, want)
