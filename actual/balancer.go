@@ -21,6 +21,26 @@ type Balancer struct {
 	Ports []int
 	// Err is why Targets and Ports are unknown.
 	Err error
+
+	// TargetsPods is set for a target group of the type ip. Addresses has its targets, and [Observation.LocateTargets] derives the rest:
+	// an instance is healthy in Targets if all its pods are.
+	TargetsPods bool
+	Addresses   []AddressTarget
+	// HealthyPods counts the healthy targets on each instance, by its ID.
+	HealthyPods map[string]int
+	// Workloads are those whose pods have the addresses, sorted.
+	Workloads []string
+}
+
+// CountHealthy returns how many healthy targets would leave with an instance.
+func (b Balancer) CountHealthy(instance string) int {
+	switch {
+	case b.TargetsPods:
+		return b.HealthyPods[instance]
+	case b.Targets[instance] == TargetHealthy:
+		return 1
+	}
+	return 0
 }
 
 // Name returns the name that messages and quorate.dev/ignore-health use.
@@ -44,3 +64,12 @@ func (b Balancer) MayTarget(group topology.Ref) bool {
 
 // IsDraining reports whether the target has been deregistered, and may still have connections.
 func (s TargetState) IsDraining() bool { return s == TargetDraining || s == TargetUnhealthyDraining }
+
+// A ServiceTargetGroup is a target group in the cluster's VPC that no Auto Scaling group of the cluster has. Only its targets say whether
+// it serves the cluster.
+type ServiceTargetGroup struct {
+	ARN         string
+	TargetsPods bool
+	// IsTagged is set if a controller of the cluster has created it, so that it may get its first targets at any time.
+	IsTagged bool
+}

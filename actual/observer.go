@@ -88,6 +88,7 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	}
 
 	reading.Wait()
+	seen.Balancers = seen.LocateTargets(seen.Balancers)
 	if len(seen.Balancers) > 0 && req.AllPods && nodes.AreKnown() {
 		seen.Kubernetes.LocalServices, seen.Kubernetes.LocalServicesErr = o.Kubernetes.LocalServices(ctx)
 	}

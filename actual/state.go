@@ -49,8 +49,8 @@ type Facts struct {
 	FreeAddresses map[topology.Ref]int
 	// NetworkLoadBalancers counts the network load balancers in the region.
 	NetworkLoadBalancers int
-	// ServiceTargetGroups has the ARNs of the target groups with which a controller may register the cluster's nodes.
-	ServiceTargetGroups []string
+	// ServiceTargetGroups are the target groups with which a controller may register the cluster's nodes or pods.
+	ServiceTargetGroups []ServiceTargetGroup
 	// DefaultRoutes says which instances cannot leave the VPC, whoever owns their route tables.
 	DefaultRoutes DefaultRoutes
 	// API is the address of the API load balancer.

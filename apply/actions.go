@@ -69,6 +69,10 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error 
 		var wait condition.Condition
 		err := e.recorder.Update(ctx, func(s *rollout.State) { wait = s.Removals.RequestCapacityForDeletion(a.Group) })
 		return cmp.Or(err, condition.WaitIdle(wait))
+	case action.Update:
+		if len(a.Change.ListDetachments()) > 0 {
+			return e.detachWorkers(ctx, a, out)
+		}
 	case action.AwaitVolumeGrowth:
 		return e.resources.CheckVolumeGrowth(ctx, a.Change, e.in.Have())
 	}

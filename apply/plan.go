@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
@@ -21,6 +22,8 @@ type planRun struct {
 	// stopGroup runs a step that scales a group to zero. It is nil unless the cluster stops.
 	stopGroup  func(context.Context, diff.Change, *Outcome) error
 	etcdChange once
+	// hasFailure is set once a step has failed.
+	hasFailure atomic.Bool
 }
 
 func (e *executor) newPlanRun(repaired repairResult) *planRun {
@@ -50,6 +53,9 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 	err := p.applyStep(ctx, step, turn, out)
 	if err == nil {
 		return nil
+	}
+	if !condition.IsWait(err) {
+		p.hasFailure.Store(true)
 	}
 	if _, wasUpdated := p.updated.Load(step.Change.Ref); wasUpdated {
 		return err // its new sizes are written already
@@ -82,7 +88,7 @@ func (p *planRun) reportTemplate(step order.Step, out *Outcome) error {
 
 // addCapacity applies only the part of a step that lets its group grow.
 func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool, _ error) {
-	decision := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, step)
+	decision := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, step, p.hasFailure.Load())
 	if len(decision.Actions) == 0 || !p.mayGrow(ctx, step.Change.Ref) {
 		return false, nil
 	}

@@ -207,6 +207,7 @@ func (e *executor) describeWorkers(remove action.RemoveWorkers, batch rollout.Wo
 
 	unreplaced := pace.SelectUnreplaced(batch.Group, ending)
 	for _, w := range workers {
+		w.InRollout = remove.Reason == action.ForRollout
 		w.Surplus = remove.Reason == action.ForScaleDown
 		w.Unreplaced = w.Surplus || slices.Contains(unreplaced, w.ID)
 		w.MayPostpone = slices.Contains(batch.MayPostpone, w.ID)
@@ -271,11 +272,15 @@ func (e *executor) advanceWorkers(ctx context.Context, workers []*node.Worker) e
 func (e *executor) drainWorkers(ctx context.Context, workers []*node.Worker) error {
 	e.recorder.use(func(s *rollout.State) {
 		for _, w := range workers {
-			if w.ProtectsPods() {
+			if w.InRollout {
+				w.Refused = s.Evictions.ClaimTrial(w.ID)
+			}
+			if w.ProtectsPods() && !w.Refused.IsSet() {
 				w.Keep = s.Evictions.ClaimPods(w.ID)
 			}
 		}
 	})
+	workers = slices.DeleteFunc(workers, func(w *node.Worker) bool { return w.Refused.IsSet() })
 
 	err := e.remover.ExecuteAll(ctx, node.Drain, workers)
 
@@ -343,7 +348,7 @@ func (e *executor) observeWorkers(ctx context.Context, group topology.Ref) (avai
 	}
 
 	reading.Wait()
-	in.Balancers = balancers
+	in.Balancers = in.LocateTargets(balancers)
 	return availability.Observe(in), nil
 }
 

@@ -36,17 +36,17 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 }
 
 // rollingUpdate returns the rolling update settings of one group. As in kops, a field of the group overrides that of the
-// cluster. maxSurge defaults to 1. maxUnavailable defaults to 1 if maxSurge is 0, and to 0 otherwise.
+// cluster. maxSurge defaults to 1. maxUnavailable defaults to 1 if maxSurge is 0, and to 0 otherwise. Workers without either start slowly.
 func (m manifest) rollingUpdate(group kopsspec.InstanceGroup) topology.RollingUpdate {
 	ofGroup := group.Spec.RollingUpdate
 	ofCluster := m.Spec.RollingUpdate
 
-	surge, isSet := parseCount(cmp.Or(ofGroup.MaxSurge, ofCluster.MaxSurge))
-	if !isSet {
+	surge, hasSurge := parseCount(cmp.Or(ofGroup.MaxSurge, ofCluster.MaxSurge))
+	if !hasSurge {
 		surge = topology.Count{N: 1}
 	}
-	unavailable, isSet := parseCount(cmp.Or(ofGroup.MaxUnavailable, ofCluster.MaxUnavailable))
-	if !isSet && surge.N == 0 {
+	unavailable, hasUnavailable := parseCount(cmp.Or(ofGroup.MaxUnavailable, ofCluster.MaxUnavailable))
+	if !hasUnavailable && surge.N == 0 {
 		unavailable = topology.Count{N: 1}
 	}
 
@@ -55,6 +55,7 @@ func (m manifest) rollingUpdate(group kopsspec.InstanceGroup) topology.RollingUp
 	return topology.RollingUpdate{
 		MaxSurge:       surge,
 		MaxUnavailable: unavailable,
+		SlowStart:      !hasSurge && !hasUnavailable && group.Role() == kopsspec.Node && !group.UsesKarpenter(),
 		Held:           drainAndTerminate != nil && !*drainAndTerminate,
 		Unmanaged:      group.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
 		ForceAfter:     durationAnnotation(group.Metadata.Annotations, drainForceAfter),

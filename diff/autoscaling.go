@@ -57,6 +57,25 @@ func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition
 	return InPlace, condition.Of(condition.LoadBalancerDetached, "balancers", strings.Join(names, ", "))
 }
 
+// balancerFields are the fields of a group that name its load balancers.
+var balancerFields = []string{"targetGroups", "classicLoadBalancers"}
+
+// ListDetachments returns the names of the references of the load balancers that the change takes from a group of workers which stays.
+func (c Change) ListDetachments() (names []string) {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	if want.Role != topology.Worker || !slices.ContainsFunc(balancerFields, c.Has) {
+		return nil
+	}
+
+	for _, ref := range have.Balancers() {
+		if !slices.ContainsFunc(want.Balancers(), func(wanted topology.Ref) bool { return wanted.Name == ref.Name }) {
+			names = append(names, ref.Name)
+		}
+	}
+	return names
+}
+
 // bootFilesChange compares the boot files of a group. If the group runs API servers, it forbids a Kubernetes version that
 // violates the version skew policy.
 func bootFilesChange(want, have topology.AutoScalingGroup) []FieldChange {

@@ -142,6 +142,7 @@ func (o *discovery) convertInstance(found ec2types.Instance, member membership) 
 		Template:           template.Digest,
 		TemplateVersion:    version.number,
 		Attachments:        listAttachments(found, template.Content),
+		Addresses:          listAddresses(found),
 		EtcdVersions:       tags[topology.TagEtcdVersions],
 		BootedWith:         tags[topology.TagBootedWith],
 		Lifecycle:          string(member.LifecycleState),
@@ -187,4 +188,30 @@ func parseMountedSizes(tags topology.Tags) (sizes map[string]int) {
 		sizes[member] = size
 	}
 	return sizes
+}
+
+// listAddresses returns [topology.Instance.Addresses].
+func listAddresses(found ec2types.Instance) (prefixes []netip.Prefix) {
+	add := func(text *string, length string) {
+		if prefix, err := netip.ParsePrefix(aws.ToString(text) + length); err == nil && !slices.Contains(prefixes, prefix) {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+
+	add(found.PrivateIpAddress, "/32")
+	for _, eni := range found.NetworkInterfaces {
+		for _, address := range eni.PrivateIpAddresses {
+			add(address.PrivateIpAddress, "/32")
+		}
+		for _, address := range eni.Ipv6Addresses {
+			add(address.Ipv6Address, "/128")
+		}
+		for _, prefix := range eni.Ipv4Prefixes {
+			add(prefix.Ipv4Prefix, "")
+		}
+		for _, prefix := range eni.Ipv6Prefixes {
+			add(prefix.Ipv6Prefix, "")
+		}
+	}
+	return prefixes
 }

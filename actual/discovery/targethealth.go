@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -42,31 +43,36 @@ func (r AWSReader) Targets(ctx context.Context, refs []topology.Ref, ids topolog
 
 // ReadTargetHealth returns the state of each instance in a target group, by instance ID.
 func ReadTargetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient, arn string) (map[string]actual.TargetState, error) {
-	states, _, err := readTargetGroup(ctx, api, arn)
-	return states, err
+	balancer := actual.Balancer{ID: arn}
+	err := readTargetGroup(ctx, api, &balancer)
+	return balancer.Targets, err
 }
 
-// readTargetGroup also returns the ports of the targets.
-func readTargetGroup(
-	ctx context.Context,
-	api elb.DescribeTargetHealthAPIClient,
-	arn string,
-) (states map[string]actual.TargetState, ports []int, _ error) {
-	out, err := api.DescribeTargetHealth(ctx, &elb.DescribeTargetHealthInput{TargetGroupArn: &arn})
+// readTargetGroup fills in the targets of a target group, and their ports.
+func readTargetGroup(ctx context.Context, api elb.DescribeTargetHealthAPIClient, balancer *actual.Balancer) error {
+	out, err := api.DescribeTargetHealth(ctx, &elb.DescribeTargetHealthInput{TargetGroupArn: &balancer.ID})
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the target health of %s: %w", arn, err)
+		return fmt.Errorf("read the target health of %s: %w", balancer.ID, err)
 	}
 
-	states = map[string]actual.TargetState{}
+	balancer.Targets = map[string]actual.TargetState{}
 	for _, description := range out.TargetHealthDescriptions {
-		if description.Target != nil && description.TargetHealth != nil {
-			states[aws.ToString(description.Target.Id)] = actual.TargetState(description.TargetHealth.State)
-			ports = append(ports, int(aws.ToInt32(description.Target.Port)))
+		if description.Target == nil || description.TargetHealth == nil {
+			continue
 		}
+
+		id, state := aws.ToString(description.Target.Id), actual.TargetState(description.TargetHealth.State)
+		if address, err := netip.ParseAddr(id); err == nil && balancer.TargetsPods {
+			balancer.Addresses = append(balancer.Addresses, actual.AddressTarget{Address: address, State: state})
+		} else {
+			balancer.Targets[id] = state
+		}
+		balancer.Ports = append(balancer.Ports, int(aws.ToInt32(description.Target.Port)))
 	}
 
-	slices.Sort(ports)
-	return states, slices.Compact(ports), nil
+	slices.Sort(balancer.Ports)
+	balancer.Ports = slices.Compact(balancer.Ports)
+	return nil
 }
 
 // classicDraining is the description of an instance whose connections are being drained. There is no state for this: the
@@ -99,8 +105,8 @@ func ReadClassicHealth(ctx context.Context, api classicelb.DescribeInstanceHealt
 // have registered the cluster's nodes. One that cannot be read has its error, and hides no other.
 func (r AWSReader) WorkerBalancers(ctx context.Context, state actual.State) []actual.Balancer {
 	balancers := listAttachedBalancers(state)
-	for _, arn := range state.Facts.ServiceTargetGroups {
-		balancers = append(balancers, actual.Balancer{Ref: topology.Given(arn), ID: arn})
+	for _, group := range state.Facts.ServiceTargetGroups {
+		balancers = append(balancers, actual.Balancer{Ref: topology.Given(group.ARN), ID: group.ARN, TargetsPods: group.TargetsPods})
 	}
 
 	pages := classicelb.NewDescribeLoadBalancersPaginator(r.Clients.ClassicELB, &classicelb.DescribeLoadBalancersInput{PageSize: page400})
@@ -177,7 +183,7 @@ func addClassicELBs(balancers []actual.Balancer, classics []classictypes.LoadBal
 // readTargets fills in the targets of a load balancer. One that has been deleted has none.
 func (r AWSReader) readTargets(ctx context.Context, balancer *actual.Balancer) (err error) {
 	if balancer.Kind() == topology.KindTargetGroup {
-		balancer.Targets, balancer.Ports, err = readTargetGroup(ctx, r.Clients.ELB, balancer.ID)
+		err = readTargetGroup(ctx, r.Clients.ELB, balancer)
 	} else {
 		balancer.Targets, err = ReadClassicHealth(ctx, r.Clients.ClassicELB, balancer.ID)
 	}
@@ -188,29 +194,27 @@ func (r AWSReader) readTargets(ctx context.Context, balancer *actual.Balancer) (
 	return err
 }
 
-// collectServiceTargetGroups returns [actual.Facts.ServiceTargetGroups]. Tags only rule a target group out: a TargetGroupBinding of the AWS
-// Load Balancer Controller registers nodes with one that has none.
-func (o *discovery) collectServiceTargetGroups() (arns []string) {
+// collectServiceTargetGroups returns [actual.Facts.ServiceTargetGroups]. Tags rule none out: a TargetGroupBinding of the AWS Load
+// Balancer Controller also registers targets with one that Terraform, or another cluster, has created.
+func (o *discovery) collectServiceTargetGroups() (groups []actual.ServiceTargetGroup) {
 	for _, group := range o.targetGroups.found {
-		arn := aws.ToString(group.TargetGroupArn)
-		servesInstances := group.TargetType == elbtypes.TargetTypeEnumInstance && len(group.LoadBalancerArns) > 0
-		if !servesInstances || isOfOtherCluster(o.loadBalancers.tags[arn], o.scope.Cluster) {
+		targetsPods := group.TargetType == elbtypes.TargetTypeEnumIp
+		canServe := targetsPods || group.TargetType == elbtypes.TargetTypeEnumInstance
+		if !canServe || len(group.LoadBalancerArns) == 0 {
 			continue
 		}
 
+		arn := aws.ToString(group.TargetGroupArn)
 		isInVPC := slices.ContainsFunc(o.ec2Instances, func(i ec2types.Instance) bool { return aws.ToString(i.VpcId) == aws.ToString(group.VpcId) })
 		isAttached := slices.ContainsFunc(o.groups.found, func(g asgtypes.AutoScalingGroup) bool { return slices.Contains(g.TargetGroupARNs, arn) })
 		if isInVPC && !isAttached {
-			arns = append(arns, arn)
+			tags := o.loadBalancers.tags[arn]
+			isTagged := cmp.Or(tags[topology.TagCluster], tags[tagControllerCluster]) == o.scope.Cluster
+			groups = append(groups, actual.ServiceTargetGroup{ARN: arn, TargetsPods: targetsPods, IsTagged: isTagged})
 		}
 	}
-	return arns
+	return groups
 }
 
 // tagControllerCluster is set by the AWS Load Balancer Controller on what it creates.
 const tagControllerCluster = "elbv2.k8s.aws/cluster"
-
-func isOfOtherCluster(tags topology.Tags, cluster string) bool {
-	owner := cmp.Or(tags[topology.TagCluster], tags[tagControllerCluster])
-	return owner != "" && owner != cluster
-}

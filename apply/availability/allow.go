@@ -90,22 +90,25 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 	}
 
 	// A node that Quorate has cordoned stays healthy until a Service's controller has reacted, but it must not be counted on.
-	left, lost, draining := 0, 0, 0
+	left, lost := 0, 0
+	departures := 0 // the nodes with healthy targets that are on their way out
 	unhealthy := ""
 	for id, worker := range r.Workers {
-		state := balancer.Targets[id]
+		state, healthy := balancer.Targets[id], balancer.CountHealthy(id)
 		mayServe := worker.Ready && !worker.Draining && balancer.MayTarget(r.group)
+		isLost := r.leaves[id] && mayServe
 
 		switch {
-		case balancer.Err != nil && r.leaves[id] && mayServe:
+		case isLost && balancer.Err != nil:
 			return wait("cannot be read: " + awscall.Explain(balancer.Err))
-		case r.leaves[id] && (state == actual.TargetHealthy || (mayServe && mayRecover(balancer, owed, id))):
-			lost++
-		case state == actual.TargetHealthy && worker.Draining:
-			draining++
-		case state == actual.TargetHealthy:
-			left++
-		case state != "" && state != actual.TargetUnused && !worker.Draining:
+		case r.leaves[id] && healthy > 0, isLost && mayRecover(balancer, owed, id):
+			lost += max(1, healthy)
+			departures++
+		case healthy > 0 && worker.Draining:
+			departures++
+		case healthy > 0:
+			left += healthy
+		case isFailing(state) && !worker.Draining:
 			unhealthy = max(unhealthy, id)
 		}
 	}
@@ -124,7 +127,7 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 		switch {
 		case left == 0 && balancer.Pods > 1:
 			return wait("would have no healthy target; move one of its pods to another node first")
-		case isComplete && lost+draining == 1:
+		case isComplete && departures == 1:
 			return condition.Condition{}
 		}
 	}
@@ -142,17 +145,27 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 // mayRecover reports whether a target has served during the change, and only fails its check just now. A restart of the ingress does
 // that to one node after the other, and each would otherwise be free to go for good in that moment.
 func mayRecover(balancer Balancer, owed Owed, id string) bool {
-	state := balancer.Targets[id]
 	_, hasServed := slices.BinarySearch(owed[balancer.Ref].Served, id)
-	return hasServed && !balancer.FollowsPods() && state != "" && !state.IsDraining() && state != actual.TargetUnused
+	return hasServed && !balancer.FollowsPods() && isFailing(balancer.Targets[id])
+}
+
+// isFailing reports whether a target is checked, and does not pass yet or any more.
+func isFailing(state actual.TargetState) bool {
+	isChecked := state != "" && state != actual.TargetUnused && !state.IsDraining()
+	return isChecked && state != actual.TargetHealthy
 }
 
 // hasSuccessors reports whether a healthy target stands in for each worker that leaves. Their group then still gives the load balancer
 // all that it can, whatever other groups lack.
 func (r request) hasSuccessors(balancer Balancer) bool {
+	if balancer.TargetsPods && balancer.FollowsPods() {
+		return false // a node may have many of its targets
+	}
+
 	left := 0
 	for id, worker := range r.Workers {
-		if worker.Group == r.group && balancer.Targets[id] == actual.TargetHealthy && !worker.Draining && !r.leaves[id] {
+		stays := !worker.Draining && !r.leaves[id]
+		if worker.Group == r.group && stays && balancer.CountHealthy(id) > 0 {
 			left++
 		}
 	}

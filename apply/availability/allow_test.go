@@ -58,7 +58,7 @@ func ofService(states targets) []Balancer { return attached(states) }
 
 // local returns the load balancer of a Service with externalTrafficPolicy: Local, whose pods each have a node of their own.
 func local(pods int, states targets) []Balancer {
-	return []Balancer{{Balancer: actual.Balancer{Ref: shop, Targets: states}, Pods: pods, Nodes: pods}}
+	return []Balancer{{Balancer: actual.Balancer{Ref: shop, Targets: states}, Pods: pods, MaxTargets: pods}}
 }
 
 func unreadable(to ...topology.Ref) []Balancer {
@@ -617,7 +617,7 @@ func TestTargetsThatFollowPodsLeaveOneAtATime(t *testing.T) {
 			name:      "a node that runs both pods stays",
 			groups:    three,
 			workers:   surged,
-			balancers: []Balancer{{Balancer: actual.Balancer{Ref: shop, Targets: targets{"a": healthy}}, Pods: 2, Nodes: 1}},
+			balancers: []Balancer{{Balancer: actual.Balancer{Ref: shop, Targets: targets{"a": healthy}}, Pods: 2, MaxTargets: 1}},
 			owed:      1,
 			leaving:   []string{"a"},
 			want:      condition.TargetsNeeded,
@@ -687,7 +687,7 @@ func TestTargetsThatFollowPodsLeaveOneAtATime(t *testing.T) {
 			name:      "so do pods that have come to share a node",
 			groups:    three,
 			workers:   surged,
-			balancers: []Balancer{{Balancer: actual.Balancer{Ref: shop, Targets: targets{"a": healthy, "new": healthy}}, Pods: 3, Nodes: 2}},
+			balancers: []Balancer{{Balancer: actual.Balancer{Ref: shop, Targets: targets{"a": healthy, "new": healthy}}, Pods: 3, MaxTargets: 2}},
 			owed:      3,
 			leaving:   []string{"a"},
 		},

@@ -55,6 +55,17 @@ func (g *Gate) Admit(ctx context.Context, group topology.Ref, workers []string) 
 	return admitted, wait, nil
 }
 
+// AdmitDetachment returns the verdict of [AllowDetachment] on the present.
+func (g *Gate) AdmitDetachment(ctx context.Context, group topology.Ref) (condition.Condition, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	if err := g.refresh(ctx, group); err != nil {
+		return condition.Condition{}, err
+	}
+	return AllowDetachment(g.now, g.Owed, group), nil
+}
+
 // WithPermits returns a context in which each disruptive AWS call is sent only if [Allow] lets these workers go. A call that takes no
 // worker out of service, such as a change of a group's settings, names none. Only a pause can stop it then.
 func (g *Gate) WithPermits(ctx context.Context, phase disruption.Phase, group topology.Ref, workers ...string) context.Context {

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -26,10 +27,14 @@ type Group struct {
 	// Size is how many nodes it has without a surge. Wanted is how many it is to have, which is zero if it is being deleted.
 	Size, Wanted   int
 	MaxUnavailable int
+	// IsDeleted is set for a node pool that the plan deletes. Any other may launch nodes, however few it wants now.
+	IsDeleted bool
 	// Zones are those that Auto Scaling keeps balanced. It is empty for a node pool, and while AZRebalance is suspended.
 	Zones []string
 	// Balancers are those that the manifests attach to it.
 	Balancers []topology.Ref
+	// Detaches has the names of the references of those that the plan detaches from it.
+	Detaches []string
 }
 
 // A Worker is an instance with its node.
@@ -52,8 +57,8 @@ type Balancer struct {
 	actual.Balancer
 	// Pods is how many such pods are wanted. It is zero if every node can be healthy, whatever runs on it.
 	Pods int
-	// Nodes is how many nodes those pods can make healthy. It is less than Pods while some of them share a node.
-	Nodes int
+	// MaxTargets is how many healthy targets those pods can make. If its targets are nodes, that is less while some pods share one.
+	MaxTargets int
 	// Hosts has the IDs of the instances that run a ready one of those pods.
 	Hosts map[string]bool
 }
@@ -90,6 +95,7 @@ func Observe(in input.Cluster) Observation {
 		group.Role = want.Role
 		group.Wanted = min(max(group.Size, in.MinSize(want)), want.Max)
 		group.Balancers = want.Balancers()
+		group.Detaches = in.Plan.Change(want.Ref()).ListDetachments()
 		now.Groups[want.Ref()] = group
 	}
 
@@ -102,7 +108,12 @@ func Observe(in input.Cluster) Observation {
 		ignored = append(ignored, settings.IgnoreHealth...)
 	}
 	for _, balancer := range in.Balancers {
-		if !slices.Contains(ignored, IgnoreAs(balancer)) {
+		switch {
+		case slices.Contains(ignored, IgnoreAs(balancer)):
+			continue
+		case balancer.TargetsPods:
+			now.Balancers = append(now.Balancers, observePodTargets(in.Kubernetes, balancer, in.Limits.Owed[balancer.Ref]))
+		default:
 			now.Balancers = append(now.Balancers, observeBalancer(in.Kubernetes, balancer))
 		}
 	}
@@ -143,7 +154,7 @@ func observePool(in input.Cluster, ref topology.Ref) Group {
 		}
 	}
 
-	group := Group{Role: topology.Worker, Size: max(ready, pool.Replicas)}
+	group := Group{Role: topology.Worker, Size: max(ready, pool.Replicas), IsDeleted: change.Effect == diff.Delete}
 	group.Wanted = max(0, group.Size-len(change.Surplus()))
 
 	settings := in.Rolling[ref]
@@ -176,21 +187,70 @@ func observeBalancer(seen actual.Kubernetes, balancer actual.Balancer) Balancer 
 		}
 	}
 
-	// The replicas also count a pod that is yet to be created again, and leave out one that is terminating.
-	observed := Balancer{Balancer: balancer}
-	for workload, count := range pods {
-		if replicas, isKnown := seen.Replicas[workload]; isKnown {
-			count = replicas
-		}
-		observed.Pods += count
-	}
-	observed.Nodes = min(observed.Pods, len(nodes)+max(0, observed.Pods-ready))
+	observed := Balancer{Balancer: balancer, Pods: countWantedPods(seen, pods)}
+	observed.MaxTargets = min(observed.Pods, len(nodes)+max(0, observed.Pods-ready))
 
 	if len(nodes) > 0 {
 		observed.Hosts = map[string]bool{}
 		for id, node := range seen.Nodes.ByInstance {
 			observed.Hosts[id] = nodes[node.Name]
 		}
+	}
+	return observed
+}
+
+// countWantedPods returns how many pods some workloads want, given how many each has. The replicas also count a pod that is yet to be
+// created again, and leave out one that is terminating.
+func countWantedPods(seen actual.Kubernetes, pods map[string]int) (wanted int) {
+	for workload, count := range pods {
+		if replicas, isKnown := seen.Replicas[workload]; isKnown {
+			count = replicas
+		}
+		wanted += count
+	}
+	return wanted
+}
+
+// observePodTargets finds the pods of a load balancer with ip targets. A pod that has just moved is none of its targets yet, so they are
+// found by their workloads. If those are DaemonSets, every node can be healthy.
+func observePodTargets(seen actual.Kubernetes, balancer actual.Balancer, owed input.Owed) Balancer {
+	balancer.Workloads = lists.Union(balancer.Workloads, owed.Workloads)
+	observed := Balancer{Balancer: balancer, Hosts: map[string]bool{}}
+
+	// While the workloads are unknown, nothing shows that fewer pods are wanted.
+	if len(balancer.Workloads) == 0 || seen.Replicas == nil {
+		for id := range balancer.Targets {
+			observed.Hosts[id] = true
+			observed.Pods += max(1, balancer.CountHealthy(id))
+		}
+		observed.Pods = max(observed.Pods, owed.Targets)
+		observed.MaxTargets = observed.Pods
+		return observed
+	}
+
+	pods := map[string]int{} // by workload
+	for _, workload := range balancer.Workloads {
+		pods[workload] = 0
+	}
+
+	nodes := map[string]bool{}
+	runsOnEachNode := false
+	for _, pod := range seen.Pods {
+		switch _, isTarget := pods[pod.Workload]; {
+		case isTarget && pod.PerNode:
+			runsOnEachNode = true
+		case isTarget:
+			pods[pod.Workload]++
+			nodes[pod.Node] = nodes[pod.Node] || pod.Ready
+		}
+	}
+	for id, node := range seen.Nodes.ByInstance {
+		observed.Hosts[id] = nodes[node.Name]
+	}
+
+	observed.MaxTargets = countWantedPods(seen, pods)
+	if observed.MaxTargets > 0 || !runsOnEachNode {
+		observed.Pods = max(1, observed.MaxTargets) // a workload that is scaled to zero is owed nothing
 	}
 	return observed
 }

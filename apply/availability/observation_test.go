@@ -271,8 +271,8 @@ func TestObserveFindsThePodsThatTargetsFollow(t *testing.T) {
 			if got.Pods != tc.wantPods {
 				t.Errorf("Pods = %d, want %d", got.Pods, tc.wantPods)
 			}
-			if got.Nodes != tc.wantNodes {
-				t.Errorf("Nodes = %d, want %d", got.Nodes, tc.wantNodes)
+			if got.MaxTargets != tc.wantNodes {
+				t.Errorf("MaxTargets = %d, want %d", got.MaxTargets, tc.wantNodes)
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -37,7 +38,10 @@ func (now Observation) advanceOwed(balancer Balancer, owed Owed) input.Owed {
 	// sixth in another group would be owed six as soon as the first new node served, and no old node could ever leave.
 	present := 0
 	for ref, count := range healthy {
-		if group := now.Groups[ref]; isFirst || group.Wanted > 0 {
+		switch group := now.Groups[ref]; {
+		case balancer.TargetsPods && balancer.FollowsPods():
+			present += count
+		case isFirst, group.Wanted > 0:
 			present += min(count, group.Size)
 		}
 	}
@@ -62,15 +66,20 @@ func (now Observation) advanceOwed(balancer Balancer, owed Owed) input.Owed {
 	}
 	slices.Sort(served)
 
-	return input.Owed{Targets: max(recorded.Targets, present), NeverHealthy: topology.SortRefs(neverHealthy), Served: served}
+	return input.Owed{
+		Targets:      max(recorded.Targets, present),
+		NeverHealthy: topology.SortRefs(neverHealthy),
+		Served:       served,
+		Workloads:    lists.Union(recorded.Workloads, balancer.Workloads),
+	}
 }
 
 // countHealthy counts the healthy targets in each group that has any. Instances of other clusters are left out.
 func (now Observation) countHealthy(balancer Balancer) map[topology.Ref]int {
 	counts := map[topology.Ref]int{}
 	for id, worker := range now.Workers {
-		if balancer.Targets[id] == actual.TargetHealthy {
-			counts[worker.Group]++
+		if healthy := balancer.CountHealthy(id); healthy > 0 {
+			counts[worker.Group] += healthy
 		}
 	}
 	return counts
@@ -81,18 +90,17 @@ func (now Observation) countHealthy(balancer Balancer) map[topology.Ref]int {
 func (now Observation) countOwed(balancer Balancer, owed Owed) int {
 	entry := now.advanceOwed(balancer, owed)
 	if balancer.FollowsPods() {
-		return min(entry.Targets, balancer.Nodes)
+		return min(entry.Targets, balancer.MaxTargets)
 	}
 
 	// A Service has all workers as targets, although its DaemonSet may run in only some groups. The others cannot make up for a
 	// scale-down of those.
 	wanted, others := 0, 0
 	for ref, group := range now.Groups {
-		isAttached := slices.Contains(balancer.Groups, ref) || slices.Contains(group.Balancers, balancer.Ref)
 		switch {
 		case slices.Contains(entry.NeverHealthy, ref):
 			others += group.Wanted
-		case isAttached, balancer.IsOfService() && group.Role == topology.Worker:
+		case now.keeps(ref, balancer):
 			wanted += group.Wanted
 		}
 	}
@@ -111,29 +119,55 @@ func (now Observation) countOwed(balancer Balancer, owed Owed) int {
 	return min(entry.Targets, wanted, max(1, usable))
 }
 
-// ListMissing returns the IDs of the workers that would give a load balancer what it is owed, and do not: they should be healthy in it.
-// It returns none while the load balancer has all that it is owed.
-func (now Observation) ListMissing(balancer Balancer, owed Owed) (ids []string) {
+// keeps reports whether the nodes of a group are registered with a load balancer once the plan is applied.
+func (now Observation) keeps(ref topology.Ref, balancer Balancer) bool {
+	group := now.Groups[ref]
+	if balancer.IsOfService() {
+		return group.Role == topology.Worker
+	}
+
+	// A target group has another kind of reference once the manifests name it.
+	isSame := func(other topology.Ref) bool { return other.Name == balancer.Ref.Name }
+	staysAttached := slices.Contains(balancer.Groups, ref) && !slices.Contains(group.Detaches, balancer.Ref.Name)
+	return staysAttached || slices.ContainsFunc(group.Balancers, isSame)
+}
+
+// IsShort reports whether a load balancer has fewer healthy targets than it is owed. Those on cordoned nodes do not count.
+func (now Observation) IsShort(balancer Balancer, owed Owed) bool {
 	healthy := 0
 	for id, worker := range now.Workers {
-		shouldServe := balancer.MayTarget(worker.Group) && !slices.Contains(owed[balancer.Ref].NeverHealthy, worker.Group)
+		if !worker.Draining {
+			healthy += balancer.CountHealthy(id)
+		}
+	}
+	return healthy < now.countOwed(balancer, owed)
+}
+
+// ListFailing returns the IDs of the workers that should be healthy in a load balancer, and are not.
+func (now Observation) ListFailing(balancer Balancer, owed Owed) (ids []string) {
+	for id, worker := range now.Workers {
+		shouldServe := !slices.Contains(owed[balancer.Ref].NeverHealthy, worker.Group)
 		if balancer.FollowsPods() {
-			shouldServe = balancer.MayTarget(worker.Group) && balancer.Hosts[id]
+			shouldServe = balancer.Hosts[id]
 		}
 
-		switch state := balancer.Targets[id]; {
-		case state == actual.TargetHealthy && !worker.Draining:
-			healthy++
-		case state != actual.TargetUnused && shouldServe && worker.IsAvailable() && now.Groups[worker.Group].Role == topology.Worker:
+		isCandidate := balancer.MayTarget(worker.Group) && worker.IsAvailable() && now.Groups[worker.Group].Role == topology.Worker
+		isFine := balancer.Targets[id] == actual.TargetHealthy || balancer.Targets[id] == actual.TargetUnused
+		if isCandidate && shouldServe && !isFine {
 			ids = append(ids, id)
 		}
 	}
 
-	if healthy >= now.countOwed(balancer, owed) {
-		return nil
-	}
 	slices.Sort(ids)
 	return ids
+}
+
+// ListMissing is [Observation.ListFailing] for a load balancer that is short. It returns none while that has all that it is owed.
+func (now Observation) ListMissing(balancer Balancer, owed Owed) []string {
+	if !now.IsShort(balancer, owed) {
+		return nil
+	}
+	return now.ListFailing(balancer, owed)
 }
 
 // ListServing returns the groups whose nodes should be healthy in a load balancer: those that have a healthy target. If it has fewer

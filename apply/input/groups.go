@@ -70,7 +70,7 @@ type Validation struct {
 	Workload     string
 	HasRecovered bool
 
-	// Superseded has the IDs of the workers of an earlier commit that a later one reverts or fixes, and Failed those of the old workers
+	// Superseded has the IDs of the workers that the commit reverts or fixes, and Failed those of the old workers
 	// that are down. HasFailingTemplate is set if the latter point to their launch template.
 	Superseded, Failed []string
 	HasFailingTemplate bool

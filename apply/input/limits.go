@@ -56,4 +56,6 @@ type Owed struct {
 	NeverHealthy []topology.Ref `json:"neverHealthy,omitempty"`
 	// Served has the IDs of the running instances that have been healthy in it, sorted. It is empty if its targets follow pods.
 	Served []string `json:"served,omitempty"`
+	// Workloads are those whose pods have been its ip targets, sorted.
+	Workloads []string `json:"workloads,omitempty"`
 }

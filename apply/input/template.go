@@ -27,7 +27,27 @@ const (
 	Idle
 	// Failing is a group whose current template has been seen not to launch, boot or join.
 	Failing
+	// Growing is a group of workers whose minSize the same commit raises. With its old template, each new node would be replaced again.
+	Growing
 )
+
+// CountGrowth returns how many workers the plan adds to a group whose launch template it changes too.
+func (in Cluster) CountGrowth(group topology.Ref) int {
+	change := in.Plan.Change(group)
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	if want.Role != topology.Worker || change.Effect != diff.Roll || !change.ChangesTemplateVersion() {
+		return 0
+	}
+	return max(0, in.MinSize(want)-in.Facts.Desired[group])
+}
+
+// CountOutdatedGrowth returns how many of those launch with the old template, because version skew holds the new one back.
+func (in Cluster) CountOutdatedGrowth(group topology.Ref) int {
+	if !checkSkew(in, in.Plan.Change(group)).IsSet() {
+		return 0
+	}
+	return in.CountGrowth(group)
+}
 
 // MaySwitchEarly reports whether a group has a new launch template, and may get it without waiting for its turn.
 func (in Cluster) MaySwitchEarly(group topology.Ref, state GroupState) bool {

@@ -36,6 +36,8 @@ type Worker struct {
 	// Targets has its registrations with load balancers.
 	Targets []Target
 
+	// InRollout is set if it makes way for a node of another template.
+	InRollout bool
 	// Unreplaced is set if the group launches no successor for it. Surplus is also set if that is because the group shrinks.
 	Unreplaced, Surplus bool
 

@@ -33,6 +33,10 @@ func (r *Remover) NewWorker(instance topology.Instance) *Worker {
 			continue
 		}
 
+		if balancer.TargetsPods {
+			continue // their connections end with the pods, before the node is empty
+		}
+
 		state, isTarget := balancer.Targets[instance.ID]
 		if (isTarget || balancer.Err != nil) && balancer.MayTarget(instance.Owner()) {
 			w.Targets = append(w.Targets, Target{Balancer: balancer, State: state})

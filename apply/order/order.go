@@ -111,6 +111,7 @@ func orderPhases(phase phases, plan diff.Plan, status Status) []Step {
 
 	steps = appendAfterAll(steps, phase.launchHooks, "old instances would never complete the lifecycle hook")
 	steps = appendAfterAll(steps, phase.healthChecks, "old instances may fail the new health check")
+	steps = appendAfterAll(steps, phase.detachments, "the group leaves a load balancer only once the other groups can serve it")
 	steps = append(steps, orderRevocations(phase.revocations, steps)...)
 	return append(steps, orderRemovals(phase.removals, steps)...)
 }

@@ -24,6 +24,7 @@ type phases struct {
 	rollouts       []diff.Change // changes that replace instances or need a quorum check
 	launchHooks    []diff.Change // launch hooks, which only the new instances complete
 	healthChecks   []diff.Change // health checks that old instances may fail
+	detachments    []diff.Change // groups of workers that leave a load balancer
 	revocations    []diff.Change // CIDRs that lose access
 	removals       []diff.Change
 }
@@ -61,6 +62,8 @@ func groupByPhase(changes []diff.Change) phases {
 			phase = &byPhase.rollouts
 		case change.ChangesNodeLabels() && roleOf(change) == topology.ControlPlane:
 			phase = &byPhase.relabels
+		case len(change.ListDetachments()) > 0:
+			phase = &byPhase.detachments
 		case change.Ref.Kind == topology.KindAutoScalingGroup:
 			phase = &byPhase.groups
 		case attachedKinds[change.Ref.Kind]:

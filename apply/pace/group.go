@@ -53,6 +53,8 @@ type Group struct {
 	CurrentSurge int
 	Instances    []Instance
 	Settings     topology.RollingUpdate
+	// SurgeRoom is the largest surge that a slow start may reach. With zero, it stays at one.
+	SurgeRoom int
 
 	// ExceedsCapacity is true if the group has more members than Auto Scaling wants, and only scale-in protection keeps them.
 	ExceedsCapacity bool
@@ -96,6 +98,7 @@ func newGroupState(group Group) groupState {
 		state.maxUnavailable-- // the size of a batch stays the same
 	}
 
+	working := 0
 	for _, inst := range group.Instances {
 		if inst.Leaving {
 			state.terminating++
@@ -118,8 +121,13 @@ func newGroupState(group Group) groupState {
 		case inst.Old:
 			state.old = append(state.old, inst)
 		case inst.isValidated():
-			state.canaryReady = true
+			working++
 		}
+	}
+
+	state.canaryReady = working > 0
+	if group.Settings.SlowStart && !group.CannotSurge {
+		state.maxSurge = SlowStartSurge(group.Desired, working, group.SurgeRoom)
 	}
 
 	state.sortOldInstances()
@@ -141,7 +149,10 @@ func (s *groupState) sortOldInstances() {
 	// interrupted kops rolling-update has detached 1 of 2 workers. It and its successor have used up the surge, and only the successor
 	// and the other old worker are targets. The gate would keep that one for ever.
 	hasTargets := slices.ContainsFunc(s.Instances, func(inst Instance) bool { return inst.Targets > 0 })
-	isDeregistered := func(inst Instance) bool { return hasTargets && inst.Detached && inst.Targets == 0 && !inst.Blocked }
+	isDeregistered := func(inst Instance) bool {
+		servesNothing := hasTargets && inst.Targets == 0
+		return servesNothing && inst.Detached && !inst.Blocked
+	}
 
 	slices.SortFunc(s.old, func(a, b Instance) int {
 		return cmp.Or(

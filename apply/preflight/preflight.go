@@ -42,6 +42,9 @@ type Input struct {
 	Changes  []Change
 	Want     topology.Topology
 	Have     actual.State
+	// SlowStarts are the groups for which [Findings.SurgeRoom] is wanted. ParallelGroups of them may roll at once.
+	SlowStarts     []topology.Ref
+	ParallelGroups int
 }
 
 // notFound returns the problem that the region lacks a resource which the manifests name. field is what the author must correct.
@@ -58,6 +61,8 @@ type Findings struct {
 	Problems []Finding
 	// Warnings describe checks that could not be run, and things that may become a problem.
 	Warnings []string
+	// SurgeRoom has, for each of [Input.SlowStarts], how many instances fit into its half of the free vCPUs and addresses.
+	SurgeRoom map[topology.Ref]int
 }
 
 func (f *Findings) addProblem(ref topology.Ref, reason condition.Condition) {
@@ -111,6 +116,7 @@ func Check(ctx context.Context, clients awsapi.Clients, in Input) (Findings, err
 		return Findings{}, fmt.Errorf("preflight: %w", cmp.Or(ctx.Err(), err))
 	}
 
+	findings.SurgeRoom = measureSurgeRoom(ctx, clients, in, &findings)
 	slices.SortStableFunc(findings.Problems, func(a, b Finding) int {
 		return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.Reason.String(), b.Reason.String()))
 	})

@@ -21,6 +21,9 @@ type Evictions struct {
 	removals *Removals
 	// claimed has the IDs of the instances that this reconcile begins to drain.
 	claimed map[string]bool
+	// trials has those of the groups with a slow start, and onTrial the IDs of the instances that this reconcile has added to them.
+	trials  map[topology.Ref]trial
+	onTrial map[string]bool
 }
 
 // ClaimBudget takes the cluster's disruption budget for the drain of a worker, or returns what that waits for. Whatever the

@@ -6,9 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -119,92 +117,6 @@ func (c *comparison) findAddonProblems() {
 			c.addProblem(problem.IgnoreAs, problem)
 		}
 	}
-}
-
-// findTargetProblems records a problem for each new or relabeled worker that is not healthy in a load balancer which its group serves.
-// That halts the rollout. Without it, the worker gate would only keep the old nodes in service.
-func (c *comparison) findTargetProblems() {
-	for _, balancer := range c.workers.Balancers {
-		served := c.workers.ListServing(balancer, c.in.Limits.Owed)
-		if balancer.FollowsPods() {
-			continue // a node without one of its pods is never healthy
-		}
-
-		problem := Problem{IgnoreAs: availability.IgnoreAs(balancer.Balancer), Starting: true, Target: true}
-		for id, instance := range c.instances {
-			// A target in a zone that the load balancer lacks is unused, whatever runs on it.
-			isFine := balancer.Targets[id] == actual.TargetHealthy || balancer.Targets[id] == actual.TargetUnused
-			if !served[instance.Owner()] || isFine || !c.mustBeHealthyTarget(instance) {
-				continue
-			}
-
-			problem.Short = "instance " + id + " is not a healthy target of " + balancer.Name()
-			problem.Text = problem.Short
-			if err := cmp.Or(balancer.Err, c.in.Kubernetes.LocalServicesErr); err != nil {
-				problem.Short = "the target health of " + balancer.Name() + " cannot be judged"
-				problem.Text = problem.Short + ": " + err.Error()
-				problem.Unknown = true
-			}
-			c.addProblem(id, problem)
-		}
-	}
-}
-
-// findMissingTargets checks the outcome of the change, whatever the gate has allowed: it records a problem for each of its nodes that
-// leaves a load balancer with less than it is owed. An older node that fails is no debt of the change.
-//
-// Say the only pod of a Service with externalTrafficPolicy: Local moves to a new node that the load balancer cannot reach. The node was
-// validated before it had the pod, the pod is ready, and no step is left for the gate to refuse.
-func (c *comparison) findMissingTargets() {
-	// Without the pods, a node that rightly has none of them would be blamed. So each problem keeps its last state.
-	if c.CheckPodsKnown().IsSet() {
-		for id, watch := range c.record.Watches {
-			if strings.HasPrefix(id, targetPrefix) && watch.Successes == 0 {
-				c.addProblem(id, watch.Problem)
-			}
-		}
-		return
-	}
-
-	for _, balancer := range c.workers.Balancers {
-		err := cmp.Or(balancer.Err, c.in.Kubernetes.LocalServicesErr)
-		for _, id := range c.workers.ListMissing(balancer, c.in.Limits.Owed) {
-			instance, isMember := c.instances[id]
-			if !isMember || c.record.Baseline.Instances[id] || !c.record.Touched[instance.Owner()] || c.isIgnored(id) {
-				continue
-			}
-
-			problem := Problem{IgnoreAs: availability.IgnoreAs(balancer.Balancer), Starting: true, Unknown: err != nil}
-			problem.Short = "load balancer " + balancer.Name() + " lacks healthy targets"
-			problem.Text = "load balancer " + balancer.Name() + " has fewer healthy targets than before, and instance " + id + " is none"
-			if err != nil {
-				problem.Short = "the target health of " + balancer.Name() + " cannot be judged"
-				problem.Text = problem.Short + ": " + err.Error()
-			}
-			c.addProblem(targetPrefix+id, problem)
-		}
-	}
-}
-
-// mustBeHealthyTarget reports whether an instance is a worker that the rollout is trying: a new one, or one with new labels.
-func (c *comparison) mustBeHealthyTarget(instance topology.Instance) bool {
-	id := instance.ID
-	if instance.Role != topology.Worker || !c.isTouched(instance) || c.isIgnored(id) {
-		return false
-	}
-
-	// A user who has agreed that a workload loses its nodes is not asked again for its load balancer.
-	if c.in.StrandsWorkloads && c.in.Plan.Change(instance.Group).ChangesNodeLabels() {
-		return false
-	}
-	return c.record.needsValidation(c.view, id) || (instance.Relabel.IsPending() && !c.in.Dispositions[id].IsOld())
-}
-
-// hasBalancers reports whether a load balancer depends on the nodes of a group.
-func (v *view) hasBalancers(group topology.Ref) bool {
-	return slices.ContainsFunc(v.workers.Balancers, func(balancer availability.Balancer) bool {
-		return v.workers.ListServing(balancer, v.in.Limits.Owed)[group]
-	})
 }
 
 // Checks are the results of the health checks that quorate.yaml sets for a cluster's environment.

@@ -119,5 +119,5 @@ func (r Record) awaitsTargets() bool {
 			return true
 		}
 	}
-	return false
+	return len(r.Starved) > 0
 }

@@ -41,6 +41,14 @@ type Record struct {
 	Groups map[topology.Ref]int `json:"groups,omitempty"`
 
 	CanaryStatus
+	// Emptied is keyed by instance ID.
+	Emptied map[string]EmptiedNode `json:"emptied,omitempty"`
+
+	// PortClosedAt is when the rollout last revoked access to a port at which a load balancer reaches the workers.
+	PortClosedAt time.Time `json:"portClosedAt,omitzero"`
+	// Starved has the load balancers that the rollout has left short for longer than its time limit, by [Problem.IgnoreAs]. A revert
+	// gives the rollout new time limits, and gives them no target, so they stay until they have recovered.
+	Starved map[string]Problem `json:"starved,omitempty"`
 
 	// Removal tracks the nodes that are removed other than by a rollout of their group.
 	Removal Removal `json:"removal,omitzero"`
@@ -125,6 +133,8 @@ func (r *Record) initMaps() {
 	initMap(&r.LabelCanaries)
 	initMap(&r.DrainCanaries)
 	initMap(&r.Causes)
+	initMap(&r.Emptied)
+	initMap(&r.Starved)
 }
 
 func initMap[M ~map[K]V, K comparable, V any](m *M) {
@@ -170,6 +180,7 @@ func (r *Record) syncRollout(v *view) {
 
 	r.recordAddons(v)
 	r.recordGroups(v)
+	r.recordClosedPorts(v)
 }
 
 // startNewAttempt gives a later commit, or a retry, its own time limits and canaries. The baseline stays.

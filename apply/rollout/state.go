@@ -91,10 +91,18 @@ func newState(v *view, record *Record) *State {
 	seen := &assessment{view: v, record: record, ledger: ledger}
 	removals := &Removals{view: v, record: record, ledger: ledger, stranded: map[string]Problem{}}
 
+	evictions := &Evictions{
+		assessment: seen,
+		removals:   removals,
+		claimed:    map[string]bool{},
+		trials:     map[topology.Ref]trial{},
+		onTrial:    map[string]bool{},
+	}
+
 	return &State{
 		Record:      record,
 		Removals:    removals,
-		Evictions:   &Evictions{assessment: seen, removals: removals, claimed: map[string]bool{}},
+		Evictions:   evictions,
 		seen:        seen,
 		validations: map[topology.Ref]input.Validation{},
 	}
@@ -121,6 +129,8 @@ func (s *State) recordObservation() {
 		s.Removals.advance()
 		record.updateCanaries(seen)
 		record.updateCauses(seen)
+		record.updateEmptied(seen.view)
+		record.updateStarved(seen)
 	}
 	seen.ledger.CloseRecovered(s.Evictions.describeWait)
 	record.updateDrainCanaries(seen)
@@ -215,9 +225,10 @@ func (s *State) Summarize() Summary {
 		if isFailingCheck && !s.Record.Active { // a rollout reports it by halting
 			summary.FailingCheck = degraded
 		}
-		if strings.HasPrefix(failing.id, targetPrefix) && failing.isOverdue {
-			summary.MissingTargets = condition.Of(condition.TargetsMissing, "why", failing.Long(), "id", failing.IgnoreAs)
-		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(s.Record.Starved)) {
+		summary.MissingTargets = condition.Of(condition.TargetsMissing, "why", s.Record.Starved[name].Long(), "id", name)
 	}
 	return summary
 }
@@ -258,6 +269,7 @@ func (s *State) WaitReasons() []condition.Condition {
 	for _, role := range slices.Sorted(maps.Keys(s.Record.Canaries)) {
 		waits = append(waits, s.Record.checkBake(s.Record.Canaries[role]))
 	}
+	waits = append(waits, s.Record.awaitHealthChecks(s.seen.view))
 	return slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.IsSet() })
 }
 

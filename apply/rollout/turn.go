@@ -237,6 +237,8 @@ func classifyGroup(in input.Cluster, change diff.Change) input.GroupState {
 		return input.Failing
 	case len(change.Old) == 0 && (!isEmpty || launchesNothing):
 		return input.Idle
+	case in.CountGrowth(change.Ref) > 0:
+		return input.Growing
 	}
 	return input.Serving
 }
@@ -266,8 +268,8 @@ func rollsAPIServers(in input.Cluster) bool {
 }
 
 // AddCapacity returns the part of a group's change that never waits for its turn: a larger size, and more load balancers. step is
-// as for [DecideTurn].
-func AddCapacity(in Input, step order.Step) action.Decision {
+// as for [DecideTurn]. hasFailure says whether a step of this reconcile has failed.
+func AddCapacity(in Input, step order.Step, hasFailure bool) action.Decision {
 	change := step.Change
 	have, exists := change.Have.(topology.AutoScalingGroup)
 	if !exists || !step.MayRunEarly || !in.Mode.AppliesPlan() {
@@ -290,6 +292,9 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 	if !mayChangeTypesEarly(in, change) {
 		next.Mixed = have.Mixed
 	}
+	if !hasFailure && getsTemplateSoon(in, change) {
+		next.Min = have.Min
+	}
 	if len(step.Prerequisites) == 0 {
 		next = disruption.AttachBalancers(next, want)
 	}
@@ -297,6 +302,13 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 		next = withNonDisruptiveSettings(next, want, change)
 	}
 	return updateSettings(change.Partial(next))
+}
+
+// getsTemplateSoon reports whether a group that grows is about to get its new launch template, so that its new workers should wait for
+// that. Whatever could hold the template back for long must not hold back the capacity.
+func getsTemplateSoon(in Input, change diff.Change) bool {
+	isHeldBack := in.admit(admission.WriteTemplate, change).IsSet() || in.IsSkipped(change.Ref) || in.Limits.Stalled
+	return in.CountGrowth(change.Ref) > 0 && in.MaySwitchEarly(change.Ref, input.Growing) && !isHeldBack
 }
 
 // mayChangeTypesEarly reports whether an empty group may get its mixed instances policy ahead of its turn. A policy that comes with

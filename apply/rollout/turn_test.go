@@ -325,7 +325,7 @@ func TestAddCapacity(t *testing.T) {
 	} {
 		in, _ := planLineup(t, c.edits)
 
-		if got := rollout.AddCapacity(rollout.Input{Cluster: in}, in.StepOf(refOf("web"))).String(); got != c.want {
+		if got := rollout.AddCapacity(rollout.Input{Cluster: in}, in.StepOf(refOf("web")), false).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

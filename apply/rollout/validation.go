@@ -233,6 +233,9 @@ func (a *assessment) validateGroup(group trackedGroup) input.Validation {
 
 	if group.Role == topology.Worker && !group.Halted && !a.unknown.IsSet() {
 		validation.Superseded = a.listSupersededWorkers(group)
+		if len(validation.Superseded) == 0 {
+			validation.Superseded = a.listBlockingWorkers(group)
+		}
 		validation.Failed, validation.HasFailingTemplate = a.listFailedWorkers(group)
 	}
 	return validation

@@ -52,6 +52,11 @@ type WorkerBatch struct {
 func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) WorkerBatch {
 	ref := remove.Group.Ref()
 	group := describePace(in, remove)
+
+	// Without the pods, nothing would show that a larger batch is safe.
+	if replaces := remove.Reason == action.ForRollout || remove.Reason == action.ForRollback; replaces && s.IsTracking() {
+		group.SurgeRoom = in.SurgeRoom[ref]
+	}
 	batch := WorkerBatch{Group: group, Phase: disruption.Start}
 
 	takesWorkingNode := false
@@ -87,6 +92,12 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 		batch.Wait = condition.First(wait, batch.Wait)
 		return wait.IsSet()
 	})
+
+	if remove.Reason == action.ForRollout {
+		var wait condition.Condition
+		batch.Start, wait = s.Evictions.limitCordons(ref, batch.Start)
+		batch.Wait = condition.First(wait, batch.Wait)
+	}
 
 	if batch.Surge > 0 {
 		if wait := s.checkSurge(in, remove); wait.IsSet() {
@@ -160,15 +171,13 @@ func describePace(in input.Cluster, remove action.RemoveWorkers) pace.Group {
 	return group
 }
 
-// summarizeTargets returns, by instance ID, in how many load balancers it is healthy, and whether an attached one drains its connections.
+// summarizeTargets returns, by instance ID, how many healthy targets it has, and whether an attached one drains its connections.
 func summarizeTargets(balancers []actual.Balancer) (healthy map[string]int, isDeregistering map[string]bool) {
 	healthy, isDeregistering = map[string]int{}, map[string]bool{}
 	for _, balancer := range balancers {
 		for id, state := range balancer.Targets {
-			switch {
-			case state == actual.TargetHealthy:
-				healthy[id]++
-			case state.IsDraining() && !balancer.IsOfService():
+			healthy[id] += balancer.CountHealthy(id)
+			if state.IsDraining() && !balancer.IsOfService() {
 				isDeregistering[id] = true
 			}
 		}

@@ -39,6 +39,8 @@ type Stage struct {
 
 	// Instances lists the instances to replace, sorted by zone and ID.
 	Instances []OutgoingInstance `json:"instances"`
+	// Added counts the workers that the group launches with its old template before its turn, and then replaces too.
+	Added int `json:"added,omitempty"`
 	// Warm counts the old instances in the group's warm pool. They are all replaced at once.
 	Warm int `json:"warm,omitempty"`
 	// Held counts the outdated instances that stay, because the group has drainAndTerminate: false.
@@ -121,10 +123,22 @@ type Pace struct {
 	// uses the new template yet.
 	Batches int  `json:"batches"`
 	Canary  bool `json:"canary"`
+	// SlowStart is set if the batches grow, and Surge is only the largest. HourlyCost is the list price of that surge, or zero.
+	SlowStart  bool    `json:"slowStart,omitempty"`
+	HourlyCost float64 `json:"hourlyCost,omitempty"`
+	Currency   string  `json:"currency,omitempty"`
 }
 
 // String formats the pace, such as "1 extra instance at a time, 3 batches".
 func (p Pace) String() string {
+	if p.SlowStart {
+		text := "slow start, from 1 to " + printable.Count(p.Surge, "extra instance") + " at a time, " + printable.Count(p.Batches, "batch", "batches")
+		if p.HourlyCost > 0 {
+			text += fmt.Sprintf(", for up to %.2f %s an hour", p.HourlyCost, p.Currency)
+		}
+		return text
+	}
+
 	var parts []string
 	if p.Surge > 0 {
 		parts = append(parts, printable.Count(p.Surge, "extra instance"))
@@ -191,7 +205,7 @@ func markdownRollout(rollout Rollout) string {
 
 // summarize returns the size, duration and pace of the stage in one line.
 func (s Stage) summarize() string {
-	instances := printable.Count(len(s.Instances)+s.Warm, string(s.Role)+" instance")
+	instances := printable.Count(len(s.Instances)+s.Added+s.Warm, string(s.Role)+" instance")
 	facts := []string{instances + " in " + strings.Join(s.Zones, ", "), FormatEstimate(s.Seconds)}
 	if margin, touchesEtcd := lowestMargin(s.Margins); touchesEtcd {
 		facts = append(facts, fmt.Sprintf("etcd at %d of %d members", margin.During, margin.Voters))
@@ -213,7 +227,7 @@ func (s Stage) isLike(other Stage) bool {
 func (r Rollout) title() string {
 	instances := 0
 	for _, s := range r.Stages {
-		instances += len(s.Instances)
+		instances += len(s.Instances) + s.Added
 	}
 
 	if instances == 0 {
@@ -252,6 +266,9 @@ func (s Stage) instanceLines() []string {
 	var lines []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
 		lines = append(lines, printable.JoinFirst(ids[why], maxListedInstances, ", ")+": "+why)
+	}
+	if s.Added > 0 {
+		lines = append(lines, printable.Count(s.Added, "new instance")+": launched from the old template, because the API servers must have the new version first")
 	}
 	if s.Warm > 0 {
 		lines = append(lines, printable.Count(s.Warm, "instance")+" in the warm pool: replaced immediately")

@@ -380,6 +380,11 @@ func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
 		removed[group.InstanceRole()] += surplus
 	}
 
+	for _, stage := range p.Rollout.Stages {
+		if stage.Added > 0 {
+			replaced[stage.Role] += stage.Added
+		}
+	}
 	if n := p.countMemberNodes(); n > 0 {
 		replaced[topology.ControlPlane] += n
 	}

@@ -165,7 +165,7 @@ var importRules = map[string]importRule{
 	"apply/availability": {
 		[]string{
 			"actual", "apply/disruption", "apply/input", "diff", "internal/awscall", "internal/condition", "internal/kube",
-			"internal/netutil", "internal/topology",
+			"internal/lists", "internal/netutil", "internal/topology",
 		},
 		"it keeps workers in service, and must hold even if the status, the pace and the halts are wrong",
 	},
@@ -317,8 +317,8 @@ var importRules = map[string]importRule{
 	"sync/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/action", "apply/backstop", "apply/creation", "apply/etcd", "apply/eviction",
-			"apply/input", "apply/order", "apply/restore", "apply/rollout", "desired", "diff", "diff/render", "diff/revision",
+			"actual", "actual/health", "apply", "apply/action", "apply/availability", "apply/backstop", "apply/creation", "apply/etcd",
+			"apply/eviction", "apply/input", "apply/order", "apply/restore", "apply/rollout", "desired", "diff", "diff/render", "diff/revision",
 			"internal/awsapi", "internal/condition", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
 			"internal/printable", "internal/topology", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
@@ -365,7 +365,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/planning": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "apply/disruption", "apply/input", "apply/order", "apply/preflight",
+			"actual", "actual/discovery", "actual/health", "apply/availability", "apply/disruption", "apply/input", "apply/order",
+			"apply/pace", "apply/preflight",
 			"apply/quorum", "apply/restore", "apply/rollout", "desired", "desired/channel", "desired/rendering", "diff", "diff/addons",
 			"diff/manifest", "diff/planner", "diff/prune", "diff/render", "diff/security", "internal/awsapi", "internal/awscall",
 			"internal/condition", "internal/confirm", "internal/durable", "internal/etcdbackup", "internal/groupstatus",

@@ -369,6 +369,14 @@ var (
 		explanation: "The change removes the last worker of a zone, and a pod there has a volume that cannot leave that zone.",
 	})
 
+	BalancersEmptied = CodeRiskUnconfirmed.define("BalancersEmptied", message{
+		actor:  Author,
+		text:   "load balancer {balancers} would have no target",
+		remedy: "list it under externalLoadBalancers of a group that has nodes, or set quorate.dev/confirm: {confirm}",
+		explanation: "The change deletes, renames, detaches or scales to zero the last group of workers that serves a load balancer. " +
+			"A new group has only the load balancers that its manifest lists, and none that another tool has attached to the old one.",
+	})
+
 	WorkloadsStranded = CodeRiskUnconfirmed.define("WorkloadsStranded", message{
 		actor:       Author,
 		text:        "no node would match {workloads}",

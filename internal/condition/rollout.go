@@ -69,7 +69,7 @@ var (
 		remedy:        "revert the change, let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
 		explanation: "A change is done only when each load balancer has as many healthy targets as before it, or as many as there are nodes " +
-			"or pods for it. A new node that should be one has not become healthy in time.",
+			"or pods for it. A node that the change has launched or affected should be one, and has not become healthy in time.",
 	})
 
 	WorkloadDown = CodeHealthRegressed.define("WorkloadDown", message{
@@ -360,6 +360,21 @@ var (
 		text:  "instance {instance} stays in service, because {group} needs {needed} Ready, schedulable nodes and would have {left}{others}",
 		explanation: "A worker leaves only if its group keeps its size less maxUnavailable. A node that is cordoned, or that an autoscaler " +
 			"is removing, does not count.",
+	})
+
+	DetachmentWaits = CodePaceWaits.define("DetachmentWaits", message{
+		actor:         Service,
+		text:          "{group} stays attached, because load balancer {balancer} {why}",
+		remedy:        "if that lasts, repair the targets of the other groups, revert the change, or set quorate.dev/ignore-health: {id}",
+		forwardRemedy: "if that lasts, repair the targets of the other groups, or set quorate.dev/ignore-health: {id}",
+		explanation:   "A group leaves a load balancer only once the groups that take over have as many healthy targets as it is owed.",
+	})
+
+	WorkloadOnTrial = CodePaceWaits.define("WorkloadOnTrial", message{
+		actor: Service,
+		text:  "{workload} must run for 5 minutes on the new nodes before more are drained",
+		explanation: "If the manifests set neither maxSurge nor maxUnavailable, at most a quarter of a group, or two nodes, are drained " +
+			"in the first five minutes of a workload on the new nodes.",
 	})
 
 	TargetsNeeded = CodePaceWaits.define("TargetsNeeded", message{

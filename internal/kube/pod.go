@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"net/netip"
 	"strings"
 	"time"
 )
@@ -10,6 +11,8 @@ type Pod struct {
 	// Name is NAMESPACE/NAME. Node is empty until the pod is scheduled.
 	Name, Node string
 	Created    time.Time
+	// Address is zero until the pod has one, and once it has ended.
+	Address netip.Addr
 
 	// Workload is NAMESPACE/KIND/NAME of what users manage, such as kube-system/Deployment/coredns. For a static pod it is
 	// the same on every node: kube-system/Pod/kube-scheduler.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +53,10 @@ func convertPod(pod corev1.Pod, now time.Time) kube.Pod {
 	}
 	if pod.Namespace == metav1.NamespaceSystem {
 		result.Component = pod.Labels["k8s-app"]
+	}
+
+	if pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed { // another pod may have its address by now
+		result.Address, _ = netip.ParseAddr(pod.Status.PodIP)
 	}
 
 	result.Problem, result.State = diagnosePod(pod)

@@ -61,6 +61,8 @@ type Instance struct {
 	// Healthy is the health status that Auto Scaling reports.
 	Healthy   bool       `json:"healthy"`
 	PrivateIP netip.Addr `json:"privateIP"`
+	// Addresses has the addresses and the prefixes of all its network interfaces. With the VPC's own network, its pods have those.
+	Addresses []netip.Prefix `json:"-"`
 
 	Launched time.Time `json:"launched"`
 	// ReadyAfter is the time from launch until the instance was first seen ready ([TagReadyAfter]), or zero if it has not been

@@ -14,6 +14,8 @@ type RollingUpdate struct {
 	MaxSurge Count `json:"maxSurge,omitzero"`
 	// MaxUnavailable is how many instances may be unavailable during the update.
 	MaxUnavailable Count `json:"maxUnavailable,omitzero"`
+	// SlowStart is set for a group of workers whose manifests set neither. MaxSurge is then only the first batch.
+	SlowStart bool `json:"slowStart,omitzero"`
 	// Held corresponds to drainAndTerminate: false: outdated instances are not replaced. Stored settings have it as surgeOnly.
 	Held bool `json:"surgeOnly,omitzero"`
 

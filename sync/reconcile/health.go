@@ -39,6 +39,8 @@ type healthFacts struct {
 	launching []topology.Ref
 	// storedJoins is what the state store had of the report's FailedJoins when it was last read.
 	storedJoins health.FailedJoinsByGroup
+	// foreign are the target groups that the change in progress need not read again.
+	foreign foreignTargetGroups
 }
 
 // assess returns the facts with the health of the observation in a reconcile's input. result says what the reconcile intends. If too

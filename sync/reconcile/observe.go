@@ -63,9 +63,16 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	}
 	request.Rollout = !onlyMonitors && (record.Active || !in.Plan.Empty() || rollout.HasStarted(in.Cluster))
 
+	if !request.Rollout || facts.foreign.digest != in.Digest {
+		facts.foreign = foreignTargetGroups{digest: in.Digest}
+	}
+	request.State = facts.foreign.omitFrom(request.State)
+
 	// Without a client certificate no etcd member responds, which an alert would mistake for lost quorum.
 	if in.NeedsObservation() && (planner.CanProbeEtcd || !onlyMonitors) {
 		seen := planner.Observer.Observe(ctx, request)
+		facts.foreign = facts.foreign.withSearch(seen, stored.Backstops.Owed)
+		seen.State = facts.foreign.omitFrom(seen.State)
 		in.Cluster = in.WithObservation(seen)
 	}
 

@@ -245,7 +245,7 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling}
 	case confirm.GiveUpLost, confirm.AcceptData:
 		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum}
-	case confirm.AcceptPending, confirm.StrandVolumes, confirm.StrandPods:
+	case confirm.AcceptPending, confirm.StrandVolumes, confirm.StrandPods, confirm.EmptyBalancer:
 		return []diff.Risk{diff.RiskDestructive, diff.RiskRolling}
 	case confirm.ReplaceNode:
 		return []diff.Risk{diff.RiskQuorum}

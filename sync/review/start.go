@@ -28,6 +28,8 @@ type startConditions struct {
 	// Worker groups grow without waiting. If that is all that the pull request does, nothing waits.
 	addsCapacity     bool
 	onlyAddsCapacity bool
+	// outdatedGrowth counts the new workers that are replaced again if the rest waits.
+	outdatedGrowth int
 
 	// reverts is set if the plan undoes a rollout that is unfinished now. It may finish before the merge.
 	reverts bool
@@ -57,6 +59,7 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 		overridden:        override.Confirmed,
 		addsCapacity:      p.Plan.AddsCapacity(),
 		onlyAddsCapacity:  onlyAddsCapacity,
+		outdatedGrowth:    p.CountGrowth(),
 		reverts:           reverts,
 		restores:          slices.ContainsFunc(p.Plan.Changes, diff.Change.RestoresEtcd),
 		canRestoreAlone:   p.CanRestoreAlone(),
@@ -126,7 +129,11 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 	start := "At once after the merge."
 	switch {
 	case waitsForRules && plan.start.addsCapacity && !plan.start.isPaused:
-		start = "Worker groups grow at once. " + res.describeWaits("The rest", plan.file, outlook)
+		start = "Worker groups grow at once. "
+		if n := plan.start.outdatedGrowth; n > 0 {
+			start = "Worker groups grow at once with their old templates, so the rollout replaces " + printable.Count(n, "more worker") + ". "
+		}
+		start += res.describeWaits("The rest", plan.file, outlook)
 	case len(outlook.Waits) > 0:
 		start = res.describeWaits("It", plan.file, outlook)
 	}

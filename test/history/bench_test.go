@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-var measuredSizes = flag.String("sizes", "", "run TestMeasureLargeClusters for these WORKERS:SURGE[+ingress|+service], separated by spaces")
+var measuredSizes = flag.String("sizes", "", "run TestMeasureLargeClusters for these WORKERS:SURGE[+ingress|+service], separated by spaces; SURGE may be default")
 
 // A measurement is the cost of replacing all workers of a [bigCluster].
 type measurement struct {
@@ -35,11 +35,12 @@ func TestMeasureLargeClusters(t *testing.T) {
 	for word := range strings.FieldsSeq(*measuredSizes) {
 		numbers, balancer, _ := strings.Cut(word, "+")
 		size := shape{balancer: balancer}
-		if _, err := fmt.Sscanf(numbers, "%d:%d", &size.workers, &size.surge); err != nil {
+		if _, err := fmt.Sscanf(strings.Replace(numbers, ":default", ":0", 1), "%d:%d", &size.workers, &size.surge); err != nil {
 			t.Fatalf("%q is not WORKERS:SURGE: %v", word, err)
 		}
 
-		fmt.Printf("%d workers, maxSurge %d, load balancer: %s\n", size.workers, size.surge, cmp.Or(balancer, "none"))
+		_, surge, _ := strings.Cut(numbers, ":")
+		fmt.Printf("%d workers, maxSurge %s, load balancer: %s\n", size.workers, surge, cmp.Or(balancer, "none"))
 		quorate := measureRollout(t, size, (*bigCluster).rollWithQuorate)
 		fmt.Printf("  Quorate %s; the plan estimated %.1f min\n", quorate, quorate.estimate.Minutes())
 		kops := measureRollout(t, size, (*bigCluster).rollLikeKops)
@@ -84,7 +85,7 @@ func measureRollout(t *testing.T, size shape, roll func(*bigCluster)) (result me
 func (b *bigCluster) rollWithQuorate() {
 	b.startQuorate()
 	b.commitType(goodTypes[1])
-	b.runUntil(time.Duration(3+b.shape.workers/b.shape.surge)*10*time.Minute, b.isRolled)
+	b.runUntil(time.Duration(3+b.shape.workers/max(1, b.shape.surge))*10*time.Minute, b.isRolled)
 }
 
 func measureRelabeling(_ *testing.T, b *bigCluster) {

@@ -46,7 +46,8 @@ type shape struct {
 	// workers are shared equally by the groups, which are some of nodes, web and db. The default is nodes alone.
 	workers int
 	groups  []string
-	surge   int
+	// surge is zero for the default of each tool.
+	surge int
 	// balancer is "ingress" for an attached target group, "service" for the load balancer of a Service, or empty.
 	balancer string
 }
@@ -93,7 +94,7 @@ func withBigCluster(t *testing.T, size shape, test func(*testing.T, *bigCluster)
 		s.Groups[name] = newGroupSpec(1, 2000)
 	}
 	kops, region := builtRegions.getSpec(t, []string{prodName}, s)
-	s.Surge = size.surge
+	s.Surge, s.SlowStart = max(1, size.surge), size.surge == 0
 
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(playTime))

@@ -144,6 +144,9 @@ func (s spec) editGroup(d document) document {
 	}
 
 	d.Spec["rollingUpdate"] = fields{"maxSurge": s.Surge, "maxUnavailable": s.Unavailable, "drainAndTerminate": !g.Held}
+	if s.SlowStart {
+		d.Spec["rollingUpdate"] = fields{"drainAndTerminate": !g.Held}
+	}
 	d.Spec["capacityRebalance"] = g.Rebalance
 	if g.OneZone {
 		d.Spec["subnets"] = d.Spec["subnets"].([]any)[:1]

@@ -78,7 +78,7 @@ func (m kopsModel) rollGroup(ctx context.Context, name string) {
 	}
 
 	// The first new node is validated alone.
-	surge := min(m.shape.surge, len(old))
+	surge := min(max(1, m.shape.surge), len(old))
 	for n := 1; n <= surge; n++ {
 		m.detach(ctx, old[len(old)-n])
 		if n == 1 || n == surge {

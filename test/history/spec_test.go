@@ -42,6 +42,8 @@ type spec struct {
 	Annotations map[string]string
 	// Surge and Unavailable are the rollingUpdate settings of the workers.
 	Surge, Unavailable int
+	// SlowStart leaves both out of the manifests. They are then 1 and 0.
+	SlowStart bool
 	// Typo makes the manifests invalid. ArmType gives cp-c a type that cannot run its image, so the plan is refused.
 	Typo, ArmType bool
 	// Karpenter enables the addon. Its group is flex, or burst once it is renamed.

@@ -108,7 +108,12 @@ func exceedsSurge(c *cluster, taken *instance) string {
 	hasLeftIngress := func(i *instance) bool {
 		return i.countsAsCapacity() && (i.isDeregistered || i.leftIngressAt.After(g.raisedAt) || (i == taken && g.hasIngress))
 	}
-	limit := c.operator.head().Surge + c.count(g, hasLeftIngress)
+	limit := c.operator.head().Surge
+	if c.operator.head().SlowStart {
+		limit = max(1, (g.size()+g.lostCapacity+3)/4)
+	}
+
+	limit += c.count(g, hasLeftIngress)
 	if g.hasExtraCanary {
 		limit++
 	}

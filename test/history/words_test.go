@@ -49,6 +49,7 @@ var traits = []trait{
 	{name: "no-surge", percent: 20, edit: func(s *spec) { s.Surge, s.Unavailable = 0, 1 }},
 	{name: "fast-roll", percent: 15, edit: func(s *spec) { s.Surge, s.Unavailable = 2, 1 }},
 	{name: "wide", percent: 15, edit: widenBatches},
+	{name: "slow-start", percent: 20, edit: leavePaceUnset},
 	{name: "fixed-size", percent: 15, edit: func(s *spec) { s.edit("nodes", func(g *groupSpec) { g.Max = g.Min }) }},
 	{name: "parallel-groups", percent: 15, edit: func(s *spec) { s.Annotations["parallel-groups"] = "2" }},
 	{name: "drift-report", percent: 20, edit: func(s *spec) { s.Annotations["drift"] = "report" }},
@@ -70,6 +71,16 @@ var traits = []trait{
 func widenBatches(s *spec) {
 	s.Surge = 3
 	s.Unavailable *= 2
+	s.edit("nodes", func(g *groupSpec) {
+		g.Min = 5
+		g.Max = 8
+	})
+}
+
+// leavePaceUnset gives the main workers enough nodes for a batch of two.
+func leavePaceUnset(s *spec) {
+	s.SlowStart = true
+	s.Surge, s.Unavailable = 1, 0
 	s.edit("nodes", func(g *groupSpec) {
 		g.Min = 5
 		g.Max = 8

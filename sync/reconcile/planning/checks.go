@@ -26,6 +26,8 @@ type Checks struct {
 	overridden         []preflight.Finding
 	stranded           []rollout.StrandedClaim
 	deselected         []string
+	emptied            []string
+	surgeRoom          map[topology.Ref]int
 }
 
 // runChecks checks whether AWS would accept the plan's changes, and whether the pods on the nodes to be replaced could be
@@ -43,6 +45,7 @@ func (p Planner) runChecks(ctx context.Context, planned *draft) error {
 		return err
 	}
 	planned.Warnings = found.Warnings
+	planned.surgeRoom = found.SurgeRoom
 	planned.enforcePreflight(found.Problems)
 
 	// The check of an upgrade includes the drains of all workers.
@@ -53,6 +56,8 @@ func (p Planner) runChecks(ctx context.Context, planned *draft) error {
 	planned.confirmLostLabels(deselected)
 	stranded := planned.forecastPlacement(ctx, p.Kubernetes)
 	planned.confirmStranded(stranded)
+	emptied := p.findEmptiedBalancers(ctx, planned)
+	planned.confirmEmptied(emptied)
 
 	// A refused plan is checked again, because its problems may go away.
 	if cache != nil && len(planned.Plan.Forbidden()) == 0 && !planned.podsUnknown {
@@ -63,6 +68,8 @@ func (p Planner) runChecks(ctx context.Context, planned *draft) error {
 			overridden: found.Problems,
 			stranded:   stranded,
 			deselected: deselected,
+			emptied:    emptied,
+			surgeRoom:  found.SurgeRoom,
 		}
 	}
 	return nil
@@ -80,6 +87,8 @@ func (d *draft) reuseChecks(earlier Checks) {
 	d.Blockers = earlier.blockers
 	d.confirmLostLabels(earlier.deselected)
 	d.confirmStranded(earlier.stranded)
+	d.confirmEmptied(earlier.emptied)
+	d.surgeRoom = earlier.surgeRoom
 }
 
 // A changeSet identifies the changes of a plan and their fields. It only shrinks while the plan is being applied.

@@ -251,6 +251,7 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	planned.offerDeadNodeReplacements()
 	planned.reviewStoppedWork(ctx, p.Store)
 
+	planned.prices = p.Prices.Regions[planned.Cluster.Region]
 	planned.Rollout = describeRollout(planned.Planned)
 	planned.Cost = estimateCost(p.Prices, planned.Planned)
 	planned.Warnings = append(planned.Warnings, listFinalWarnings(planned.Planned, planned.nodes)...)

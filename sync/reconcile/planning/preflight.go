@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -31,11 +32,13 @@ func (p Planner) runPreflight(ctx context.Context, planned *draft) (preflight.Fi
 	}
 
 	ofChanges, err := p.Preflight(ctx, preflight.Input{
-		Cluster: planned.manifests.Name,
-		Region:  planned.manifests.Region,
-		Changes: changes,
-		Want:    planned.Cluster.Topology,
-		Have:    planned.State,
+		Cluster:        planned.manifests.Name,
+		Region:         planned.manifests.Region,
+		Changes:        changes,
+		Want:           planned.Cluster.Topology,
+		Have:           planned.State,
+		SlowStarts:     listSlowStarts(planned.Planned),
+		ParallelGroups: planned.Plan.ParallelGroups,
 	})
 	if err != nil {
 		return preflight.Findings{}, err
@@ -43,9 +46,26 @@ func (p Planner) runPreflight(ctx context.Context, planned *draft) (preflight.Fi
 
 	ofBackups := p.checkBackups(ctx, planned.manifests, planned.Planned)
 	return preflight.Findings{
-		Problems: slices.Concat(ofChanges.Problems, ofRestore.Problems, ofBackups),
-		Warnings: slices.Concat(ofChanges.Warnings, ofRestore.Warnings),
+		Problems:  slices.Concat(ofChanges.Problems, ofRestore.Problems, ofBackups),
+		Warnings:  slices.Concat(ofChanges.Warnings, ofRestore.Warnings),
+		SurgeRoom: ofChanges.SurgeRoom,
 	}, nil
+}
+
+// listSlowStarts returns the groups whose surge would grow beyond one instance, if there is room for that. It includes those that
+// roll only once an addon has marked their nodes.
+func listSlowStarts(planned Planned) (groups []topology.Ref) {
+	for _, change := range planned.Plan.WithAddonRolls().Changes {
+		size := planned.State.SizeOf(change.Ref)
+		if want, isGroup := change.Want.(topology.AutoScalingGroup); isGroup {
+			size = max(size, want.Min)
+		}
+
+		if change.Effect == diff.Roll && planned.Cluster.Rolling[change.Ref].SlowStart && pace.SlowStartSurge(size, size, size) > 1 {
+			groups = append(groups, change.Ref)
+		}
+	}
+	return groups
 }
 
 // enforcePreflight refuses the changes that have a problem, which blocks the whole plan, unless a user overrides that with

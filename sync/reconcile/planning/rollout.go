@@ -3,12 +3,14 @@ package planning
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
@@ -122,14 +124,49 @@ func describeStage(planned Planned, step order.Step, group topology.InstanceGrou
 	stage.SampleSize = samples
 	stage.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 
-	batches := len(stage.Instances)
+	stage.Added = planned.Input(planned.Cluster).CountOutdatedGrowth(group.Ref())
+	outdated := len(stage.Instances) + stage.Added
+
+	batches := outdated
 	onlyHolds := stage.Held > 0 && len(stage.Instances) == 0
 	if group.InstanceRole() != topology.ControlPlane && !onlyHolds {
-		stage.Pace = estimatePace(step.Change, planned.State.Instances, limits, len(stage.Instances))
+		stage.Pace = estimatePace(step.Change, planned.State.Instances, limits, outdated)
 		batches = stage.Pace.Batches
 	}
 	stage.Seconds = batches * stage.SecondsPerInstance
+
+	if room := planned.surgeRoom[group.Ref()]; room > 1 && stage.Pace != nil && stage.Pace.Surge > 0 {
+		estimateSlowStart(&stage, planned, group, room)
+	}
 	return stage
+}
+
+// estimateSlowStart replaces the pace and the time of a stage, which are those of one instance at a time.
+func estimateSlowStart(stage *render.Stage, planned Planned, group topology.InstanceGroup, room int) {
+	scalingGroup, _ := group.(topology.AutoScalingGroup)
+	size := max(planned.State.SizeOf(group.Ref()), scalingGroup.Min)
+	outdated := len(stage.Instances) + stage.Added
+
+	estimated := render.Pace{Canary: stage.Pace.Canary, SlowStart: true}
+	for left := outdated; left > 0; estimated.Batches++ {
+		batch := min(left, pace.SlowStartSurge(size, max(0, size-left), room))
+		estimated.Surge = max(estimated.Surge, batch)
+		left -= batch
+	}
+	if estimated.Surge <= 1 {
+		return
+	}
+
+	// The workloads of the first node are on trial for longer than a batch takes.
+	trial := max(0, render.RoundToSeconds(pace.TrialTime)-stage.SecondsPerInstance)
+	stage.Seconds = estimated.Batches*stage.SecondsPerInstance + trial
+
+	template, _ := topology.Find[topology.LaunchTemplate](planned.Cluster.Topology, scalingGroup.LaunchTemplate)
+	estimated.HourlyCost = math.Ceil(float64(estimated.Surge)*planned.prices.Hourly[template.InstanceType]*100) / 100
+	if estimated.HourlyCost > 0 {
+		estimated.Currency = planned.prices.Currency
+	}
+	stage.Pace = &estimated
 }
 
 // listZones returns the zones of an Auto Scaling group, or those in which a node pool has old instances.
@@ -326,4 +363,14 @@ func (all etcdVoters) marginsWithout(group topology.Ref) []render.Margin {
 
 	slices.SortFunc(margins, func(a, b render.Margin) int { return cmp.Compare(a.Etcd, b.Etcd) })
 	return margins
+}
+
+// CountGrowth returns how many workers the plan adds to groups that also get a new launch template. If a window or a freeze holds the
+// commit back, they launch with the old one.
+func (p Planned) CountGrowth() (count int) {
+	in := p.Input(p.Cluster)
+	for _, change := range p.Plan.Changes {
+		count += in.CountGrowth(change.Ref) - in.CountOutdatedGrowth(change.Ref)
+	}
+	return count
 }

@@ -1,0 +1,59 @@
+package availability
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
+)
+
+// AllowDetachment returns the zero condition if a group may be detached from the load balancers that the plan takes from it, and
+// otherwise what that waits for. Auto Scaling deregisters all its instances at once, so the other groups must serve without them.
+func AllowDetachment(now Observation, owed Owed, group topology.Ref) condition.Condition {
+	for _, balancer := range now.Balancers {
+		if !slices.Contains(now.Groups[group].Detaches, balancer.Ref.Name) {
+			continue
+		}
+		wait := func(why string) condition.Condition {
+			return condition.Of(condition.DetachmentWaits, "group", group, "balancer", balancer.Name(), "why", why, "id", IgnoreAs(balancer.Balancer))
+		}
+
+		left, lost := 0, 0
+		for id, worker := range now.Workers {
+			switch {
+			case worker.Group == group && (balancer.CountHealthy(id) > 0 || mayRecover(balancer, owed, id)):
+				lost++
+			case !worker.Draining && now.keeps(worker.Group, balancer):
+				left += balancer.CountHealthy(id)
+			}
+		}
+
+		switch needed := now.countOwed(balancer, owed); {
+		case balancer.Err != nil:
+			return wait("cannot be read: " + awscall.Explain(balancer.Err))
+		case lost > 0 && left < needed:
+			return wait(fmt.Sprintf("needs %d healthy targets and would have %d", needed, left))
+		}
+	}
+	return condition.Condition{}
+}
+
+// IsEmptied reports whether a load balancer may serve now, and has no node once the plan is applied. It is then owed nothing, and the
+// gate lets every target go, so the plan needs a confirmation.
+func (now Observation) IsEmptied(balancer Balancer) bool {
+	for ref, group := range now.Groups {
+		growsForPods := ref.Kind == topology.KindNodePool && !group.IsDeleted
+		if now.keeps(ref, balancer) && (group.Wanted > 0 || growsForPods) {
+			return false
+		}
+	}
+
+	for ref := range now.countHealthy(balancer) {
+		if now.Groups[ref].Role == topology.Worker {
+			return true
+		}
+	}
+	return balancer.Err != nil && slices.ContainsFunc(balancer.Groups, func(ref topology.Ref) bool { return now.Groups[ref].Role == topology.Worker })
+}
