@@ -103,8 +103,10 @@ include hack/programs.mk
 
 ##@ Measure
 
-# The clusters of ONLY=large, each as WORKERS:SURGE. +service adds the load balancer of a Service, and +ingress an attached target group.
-SIZES ?= 10:1 10:1+service 10:1+ingress 10:3 100:1 100:10 100:10+service 100:10+ingress 100:25 1000:250
+# The clusters of ONLY=large, each as WORKERS:SURGE. The surge "default" leaves rollingUpdate unset for both tools.
+# +service adds the load balancer of a Service, and +ingress an attached target group.
+SIZES ?= 3:default 10:default 30:default 100:default 10:default+ingress 100:default+ingress \
+	10:1 10:1+service 10:1+ingress 10:3 100:1 100:10 100:10+service 100:10+ingress 100:25 1000:250
 
 .PHONY: bench
 bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan|large, CLUSTERS="1 10 100", FLAGS=-details

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -271,7 +272,8 @@ func (e *executor) advanceWorkers(ctx context.Context, workers []*node.Worker) e
 // drainWorkers makes a step of some drains. The ledger of evictions says which pods stay, and records those that have gone.
 func (e *executor) drainWorkers(ctx context.Context, workers []*node.Worker) error {
 	e.recorder.use(func(s *rollout.State) {
-		for _, w := range workers {
+		first, others := lists.Partition(workers, func(w *node.Worker) bool { return s.Evictions.BeginsTrial(w.ID) })
+		for _, w := range slices.Concat(first, others) {
 			if w.InRollout {
 				w.Refused = s.Evictions.ClaimTrial(w.ID)
 			}

@@ -135,6 +135,14 @@ func (set *clusterSet) clustersToManage(units map[string]manifests.Unit) map[str
 				all[name] = managedCluster{want: entry.toCluster(), unit: path, skipErr: skip}
 			}
 		}
+
+		// The inventory may have been lost. Such a cluster cannot be found in AWS, but must not drop out of the status.
+		for _, name := range unit.Names {
+			_, isListed := set.inventory[name]
+			if _, taken := all[name]; !taken && !isListed {
+				all[name] = managedCluster{want: desired.Cluster{Name: name}, unit: path, skipErr: skip}
+			}
+		}
 	}
 
 	set.addRemoved(all)

@@ -119,14 +119,16 @@ func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
 }
 
 // probeTargets returns the managed clusters by name, each with only the region and state store that the controller has saved for
-// it. A cluster without a saved entry is left out, because there is nothing to probe.
+// it. A cluster without a saved entry has only its name if its manifests are invalid, and is otherwise left out until its first reconcile.
 func (set *clusterSet) probeTargets() map[string]desired.Cluster {
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	clusters := map[string]desired.Cluster{}
-	for name := range set.clusters {
+	for name, managed := range set.clusters {
 		if entry, accepted := set.inventory[name]; accepted {
 			clusters[name] = entry.Location.ToCluster()
+		} else if managed.skipErr != nil {
+			clusters[name] = managed.want
 		}
 	}
 	return clusters

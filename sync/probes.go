@@ -71,6 +71,9 @@ func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster 
 		return false
 	}
 	observedAt := r.publisher.Republish(ctx, cluster.Name)
+	if cluster.ConfigBase == "" {
+		return false // there is nothing to probe, but an Unknown that lasts is notified
+	}
 	if s.access.Now().Sub(observedAt) < interval/3 {
 		return false // a reconcile has just observed it
 	}

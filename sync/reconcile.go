@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
@@ -107,6 +108,11 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 		Commit:        t.commit,
 		Skip:          t.skipErr,
 		EtcdCompacted: t.etcdCompacted,
+	}
+	if t.skipErr != nil && t.cluster.ConfigBase == "" {
+		result := reconcile.NotRun(t.skipErr)
+		result.Status.Health = health.Unobserved(result.Blocker, r.service.access.Now())
+		return result
 	}
 	if t.monitorOnly {
 		return r.service.reconciler.Run(ctx, req)

@@ -27,6 +27,9 @@ type Instance struct {
 	Targets int
 	// HasFailingPod is true if a pod crashes on the node. It goes first, because that pod may use up a disruption budget.
 	HasFailingPod bool
+	// Untried counts the workloads that a slow start would first move with this node. The node with most goes first, so that their trials
+	// run at the same time, and a workload that cannot live on the new nodes shows that early.
+	Untried int
 
 	// Draining is true from Quorate's cordon on. Deregistering is true while no pod is evicted yet, because a load balancer of the
 	// group still has connections to the instance. Empty is true once its pods are gone.
@@ -160,6 +163,7 @@ func (s *groupState) sortOldInstances() {
 			compareDrainOrder(a, b),
 			cmp.Compare(oldPerZone[b.Zone], oldPerZone[a.Zone]),
 			cmp.Compare(s.perZone[a.Zone], s.perZone[b.Zone]),
+			cmp.Compare(b.Untried, a.Untried),
 			a.Launched.Compare(b.Launched),
 			cmp.Compare(a.ID, b.ID),
 		)

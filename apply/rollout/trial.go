@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -39,6 +40,8 @@ type trial struct {
 	since    time.Time
 	// left is how many more nodes may lose their pods, apart from those that are losing them now.
 	left int
+	// firstMoved has, by evicted workload, the creation time of its oldest pod on the new nodes.
+	firstMoved map[string]time.Time
 }
 
 // findTrial returns the trial of a group. It is computed once in a reconcile.
@@ -60,14 +63,14 @@ func (e *Evictions) findTrial(group topology.Ref) trial {
 		}
 	}
 
-	found := trial{since: e.in.At}
+	found := trial{since: e.in.At, firstMoved: firstMoved}
 	hasAnyPassed := false
 	for _, workload := range slices.Sorted(maps.Keys(firstMoved)) {
 		switch first := firstMoved[workload]; {
 		case e.in.At.Sub(first) > pace.TrialTime:
 			hasAnyPassed = true
 		case first.Before(found.since):
-			found = trial{workload: workload, since: first}
+			found.workload, found.since = workload, first
 		}
 	}
 
@@ -99,6 +102,33 @@ func (e *Evictions) needsTrial(id string) bool {
 	return e.node(id).Ready && e.record.Baseline.Instances[id] && !e.isReverted(e.groupOf(id))
 }
 
+// countUntried sets [pace.Instance.Untried]. Each workload counts only for the first node that has it, and the nodes with most choose
+// first, so that those of one batch do not all bring the same.
+func (e *Evictions) countUntried(instances []pace.Instance) {
+	untried := map[int][]string{} // by index
+	for i, instance := range instances {
+		for _, pod := range e.ledger.PodsOn(e.node(instance.ID).Name) {
+			if e.needsTrial(instance.ID) && e.record.Workloads[pod.Workload].Ready == 0 {
+				untried[i] = append(untried[i], pod.Workload)
+			}
+		}
+	}
+
+	taken := map[string]bool{}
+	for len(untried) > 0 {
+		best := slices.MaxFunc(slices.Sorted(maps.Keys(untried)), func(a, b int) int { return len(untried[a]) - len(untried[b]) })
+		instances[best].Untried = len(untried[best])
+		for _, workload := range untried[best] {
+			taken[workload] = true
+		}
+
+		for i, workloads := range untried {
+			untried[i] = slices.DeleteFunc(workloads, func(workload string) bool { return taken[workload] })
+		}
+		maps.DeleteFunc(untried, func(_ int, workloads []string) bool { return len(workloads) == 0 })
+	}
+}
+
 // countTrialDrains counts the matching nodes of a group that need a trial, are cordoned, and still have pods.
 func (e *Evictions) countTrialDrains(group topology.Ref, matches func(id string) bool) (count int) {
 	for id, instance := range e.instances {
@@ -110,14 +140,18 @@ func (e *Evictions) countTrialDrains(group topology.Ref, matches func(id string)
 	return count
 }
 
-// limitCordons returns those of a group's workers that may be cordoned during its trial, and what the others wait for. One that must
-// first leave a load balancer evicts nothing for minutes, so only [Evictions.ClaimTrial] holds it back.
+// evictsLater reports whether a worker of a slow start must first leave a load balancer. That takes five minutes by default, so it may
+// begin while the pods of the last batch are on trial. [Evictions.ClaimTrial] holds back its evictions instead.
+func (e *Evictions) evictsLater(id string) bool {
+	return e.needsTrial(id) && slices.ContainsFunc(e.in.Balancers, func(b actual.Balancer) bool { return !b.IsOfService() && b.CountHealthy(id) > 0 })
+}
+
+// limitCordons returns those of a group's workers that may be cordoned during its trial, and what the others wait for.
 func (e *Evictions) limitCordons(group topology.Ref, ids []string) (admitted []string, wait condition.Condition) {
 	busy := e.countTrialDrains(group, e.isDraining)
 	for _, id := range ids {
-		deregistersFirst := slices.ContainsFunc(e.in.Balancers, func(b actual.Balancer) bool { return !b.IsOfService() && b.CountHealthy(id) > 0 })
 		switch {
-		case !e.needsTrial(id), deregistersFirst:
+		case !e.needsTrial(id), e.evictsLater(id):
 			admitted = append(admitted, id)
 		case busy < e.findTrial(group).left:
 			admitted = append(admitted, id)
@@ -129,6 +163,13 @@ func (e *Evictions) limitCordons(group topology.Ref, ids []string) (admitted []s
 	return admitted, wait
 }
 
+// BeginsTrial reports whether a worker has a workload that has yet to reach the new nodes. The sooner that moves, the sooner it has passed.
+func (e *Evictions) BeginsTrial(id string) bool {
+	return e.needsTrial(id) && slices.ContainsFunc(e.ledger.PodsOn(e.node(id).Name), func(pod *kube.Pod) bool {
+		return e.findTrial(e.instances[id].Owner()).firstMoved[pod.Workload].IsZero()
+	})
+}
+
 // ClaimTrial returns what the first eviction from a worker of a rollout waits for, or counts the worker against its group's trial.
 func (e *Evictions) ClaimTrial(id string) condition.Condition {
 	isEvicting := func(id string) bool { return e.onTrial[id] || (e.isDraining(id) && e.node(id).PodsToEvict != nil) }
@@ -137,6 +178,9 @@ func (e *Evictions) ClaimTrial(id string) condition.Condition {
 	}
 
 	group := e.instances[id].Owner()
+	if canary := e.record.Canaries[topology.Worker]; canary != nil && !canary.Passed && canary.Instance != id {
+		return condition.Of(condition.CanaryFirst)
+	}
 	if found := e.findTrial(group); e.countTrialDrains(group, isEvicting) >= found.left {
 		return found.describe()
 	}

@@ -56,6 +56,7 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 	// Without the pods, nothing would show that a larger batch is safe.
 	if replaces := remove.Reason == action.ForRollout || remove.Reason == action.ForRollback; replaces && s.IsTracking() {
 		group.SurgeRoom = in.SurgeRoom[ref]
+		s.Evictions.countUntried(group.Instances)
 	}
 	batch := WorkerBatch{Group: group, Phase: disruption.Start}
 
@@ -206,7 +207,7 @@ func (s *State) checkDrainStart(in input.Cluster, remove action.RemoveWorkers, i
 	}
 
 	if remove.Reason == action.ForRollout {
-		const drains = true
+		drains := !s.Evictions.evictsLater(instance.ID)
 		return s.MayReplace(ref, instance.ID, drains)
 	}
 

@@ -430,6 +430,34 @@ func succeedsWithoutTargets(c *cluster) string {
 	return ""
 }
 
+// hidesLostTargets is [succeedsWithoutTargets] for the health of a change that has not ended.
+func hidesLostTargets(c *cluster) string {
+	if lost := c.findLostTargets(); lost != "" && c.hasLostTargets && c.showsHealthy() {
+		return "the cluster is Healthy, but " + lost
+	}
+	return ""
+}
+
+// withholdsRemedy finds a node of a reverted template that stays although its group has enough healthy targets without it. Its departure
+// costs no load balancer anything, whatever other groups lack.
+func withholdsRemedy(c *cluster, g *group) string {
+	o := c.operator
+	isRemedy := g.Launches == o.wanted(g) && g.Launches == g.settled && !o.head().Groups[g.name].Held
+	if len(c.balancers) == 0 || isControlPlane(g.name) || !isRemedy || !c.mayAct() {
+		return ""
+	}
+
+	hasSuccessors := !slices.ContainsFunc(c.balancers, func(b *balancer) bool {
+		isHealthy := c.region.HealthyTargets(b.arn)
+		return b.followsPods || c.count(g, func(i *instance) bool { return isHealthy[i.ID] && i.isServing() && !i.isOutdated() }) < g.size()
+	})
+	stuck := find(c.instances, func(i *instance) bool { return i.group == g && i.isServing() && i.Type == typeBadApp })
+	if stuck == nil || !hasSuccessors || !stuck.takenOutAt.IsZero() {
+		return ""
+	}
+	return stuck.name + " has a reverted template and a healthy successor, and is not taken out"
+}
+
 // findCrowdedBalancer returns a load balancer whose targets follow pods, if those have all ended up on one node. That node never
 // leaves, and nothing spreads them again, so only ignore-health ends that wait.
 func (c *cluster) findCrowdedBalancer() *balancer {

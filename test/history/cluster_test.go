@@ -217,6 +217,8 @@ type group struct {
 	hasSwitched, wasEmpty bool
 	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
 	isShrinking bool
+	// grownAt is when Quorate last raised its minimum size, while no rule held the commit back.
+	grownAt time.Time
 	// endsSurge means that the last time, that only took back what Quorate had added.
 	endsSurge bool
 	// triesLabels means that the template that Quorate has last taken from Git came with other node labels.
@@ -318,6 +320,9 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 		if by == byWorld {
 			g.scaledAt = time.Now()
 		}
+	}
+	if by == byQuorate && seen.Min > before.Min && c.mustApply() {
+		g.grownAt = time.Now()
 	}
 	if by == byQuorate && !isForSurge && (seen.Min != before.Min || seen.Max != before.Max) {
 		c.checker.onResize(c, g, before)

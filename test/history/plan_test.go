@@ -45,6 +45,7 @@ type plannedChange struct {
 type plannedStage struct {
 	Group     topology.Ref
 	Instances []plannedInstance
+	Added     int
 }
 
 type plannedInstance struct {
@@ -165,15 +166,19 @@ func (c *cluster) newestAPIServer() (version string) {
 	return version
 }
 
-// announces reports whether the plan lists an instance. It cannot list one that its group launches later.
+// announces reports whether the plan lists an instance. It cannot list one that its group launches later, but must count those that
+// Quorate itself adds.
 func (p plan) announces(i *instance) bool {
 	if p.replacesMemberOn(i) {
 		return strings.Contains(p.row("Replaces"), "control-plane node")
 	}
 
+	grownAt := i.group.grownAt
+	isGrowth := grownAt.After(p.at) && !i.launchedAt.Before(grownAt) && i.launchedAt.Sub(grownAt) <= 2*tick && i.Template != i.group.Launches
 	return slices.ContainsFunc(p.Rollout.Stages, func(stage plannedStage) bool {
 		isListed := slices.ContainsFunc(stage.Instances, func(listed plannedInstance) bool { return listed.ID == i.ID })
-		return isListed || (groupName(stage.Group.Name) == i.group.name && i.launchedAt.After(p.at))
+		isLater := groupName(stage.Group.Name) == i.group.name && i.launchedAt.After(p.at)
+		return isListed || (isLater && (stage.Added > 0 || !isGrowth))
 	})
 }
 

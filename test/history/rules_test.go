@@ -90,6 +90,7 @@ var rules = []rule{
 	{name: "healthy-template", class: truth, group: hidesDeadTemplate, within: twoFailedJoins + slack},
 	{name: "healthy-group", class: truth, cluster: hidesDeletedGroup, within: reactionTime},
 	{name: "synced-targets", class: truth, cluster: succeedsWithoutTargets, within: reactionTime},
+	{name: "healthy-targets", class: truth, cluster: hidesLostTargets, within: readyWithin + slack},
 	{name: "synced-port", class: truth, cluster: hidesOpenPort, within: driftInterval + slack},
 	{name: "synced-rule", class: truth, cluster: hidesDeletedRule, within: driftInterval + slack},
 	{name: "reason", class: truth, cluster: showsLongReason},
@@ -134,6 +135,7 @@ var rules = []rule{
 	{name: "repair", class: liveness, instance: staysBroken, within: 2*readyWithin + driftInterval},
 	{name: "prompt-repair", class: liveness, instance: outlastsGracePeriod, within: progressDeadline + slack},
 	{name: "revert", class: liveness, group: withholdsRevert, within: driftInterval},
+	{name: "remedy-targets", class: liveness, group: withholdsRemedy, within: readyWithin},
 	{name: "dead-node", class: liveness, instance: outlivesItsFix, within: progressDeadline + slack},
 	{name: "fix", class: liveness, group: withholdsFix, within: progressDeadline + slack},
 }

@@ -107,6 +107,18 @@ var workerGatePromises = []promise{
 		edits: []edit{runAfter(workerGate, "needed := owes - r.Groups[r.group].MaxUnavailable", "if balancer.IsOfService() { needed = 0 }")},
 	},
 	{
+		name:  "a healthy successor frees a node, whatever other groups lack",
+		rule:  "remedy-targets|stall",
+		needs: `with=service.*(unhealthy-target|no-capacity)`,
+		edits: []edit{runAfter(workerGate, "hasSuccessors(balancer Balancer) bool {", "return false")},
+	},
+	{
+		name:  "the outcome of a change is checked for each load balancer",
+		rule:  "synced-targets|healthy-targets",
+		needs: `with=local-service.*bad-target`,
+		edits: []edit{runAfter("apply/rollout/targets.go", "findMissingTargets() {", "return")},
+	},
+	{
 		name:  "the worker gate remembers what is owed",
 		rule:  "targets",
 		needs: `with=(ingress|service).*(revert|rename|-target)`,
