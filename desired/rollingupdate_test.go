@@ -19,7 +19,7 @@ func TestRollingUpdateMergesClusterAndGroupAnnotations(t *testing.T) {
 	want := map[string]topology.RollingUpdate{
 		"master-a.masters.k.example.com": {RollAt: []time.Time{clusterRollAt}, MaxAge: 720 * time.Hour, ReadyWithin: 20 * time.Minute},
 		"nodes.k.example.com": {
-			MaxSurge: one, ForceAfter: 2 * time.Hour, Unmanaged: true,
+			MaxSurge: one, SlowStart: true, ForceAfter: 2 * time.Hour, Unmanaged: true,
 			RollAt: []time.Time{groupRollAt, clusterRollAt}, MaxAge: 48 * time.Hour, ReadyWithin: 20 * time.Minute,
 		},
 	}

@@ -235,9 +235,9 @@ soak_chart() {
 	make --no-print-directory bin/node dist/programs/linux/amd64 && go -C hack/image mod download && hack/chart/node.sh hack/chart/test.sh
 }
 
-# as root, all scenarios on whole clusters: SCENARIO=name[,name], ZONES=a, KEEP=1; see docs/development/testing.md
+# as root, all scenarios on whole clusters: SCENARIO=name[,name], ZONES=a, WORKERS=8, KEEP=1; see docs/development/testing.md
 soak_whole-cluster() {
-	local flags=(-zones "${ZONES:-a,b,c}" -scenarios "${SCENARIO:-}" ${KEEP:+-keep} ${ETCD_MANAGER:+-etcd-manager})
+	local flags=(-zones "${ZONES:-a,b,c}" -scenarios "${SCENARIO:-}" -workers "${WORKERS:-2}" ${KEEP:+-keep} ${ETCD_MANAGER:+-etcd-manager})
 	make --no-print-directory bin/machines || return
 	if [ -n "${ETCD_MANAGER:-}" ]; then
 		install "$ETCD_MANAGER" bin/machines/etcd-manager || return

@@ -227,6 +227,7 @@ func TestDecideTurn(t *testing.T) {
 		"and never get what has halted":      {edits{cannotLaunch("web"), hasHalted("web")}, inOrder},
 		"a worker that never joined":         {edits{hasNoNode("web-0")}, "all, after cp, template"},
 		"is then replaced":                   {edits{hasNoNode("web-0"), isWritten("web")}, "all, after cp, fix web-0"},
+		"a group that grows":                 {edits{webGrows}, "all, after cp, template"},
 		"a group at zero":                    {edits{isEmpty("web", 0)}, "all, after cp, template"},
 		"but not in an upgrade":              {edits{isEmpty("web", 0), allUpgrade}, inOrder},
 		"or in a halt":                       {edits{isEmpty("web", 0), hasHalted("db")}, inOrder},
@@ -314,18 +315,21 @@ func TestKarpentersAddonWaitsForTheAPIServers(t *testing.T) {
 
 func TestAddCapacity(t *testing.T) {
 	for name, c := range map[string]struct {
-		edits edits
-		want  string
+		edits      edits
+		hasFailure bool
+		want       string
 	}{
-		"nothing to add":           {nil, ""},
-		"behind the control plane": {edits{webGrows}, "Update"},
-		"behind a stuck resource":  {edits{webGrows, keyIsStuck, webNeedsKey}, "Update"},
-		"in a halt":                {edits{webGrows, hasHalted("web")}, "Update"},
-		"in a pause":               {edits{webGrows, isPaused}, ""},
+		"nothing to add":           {},
+		"behind the control plane": {edits: edits{webGrows, isWritten("web")}, want: "Update"},
+		"not before a template that is about to be written": {edits: edits{webGrows}},
+		"unless a step has failed":                          {edits: edits{webGrows, keyIsStuck, webNeedsKey}, hasFailure: true, want: "Update"},
+		"or skew holds it back":                             {edits: edits{webGrows, allUpgrade}, want: "Update"},
+		"in a halt":                                         {edits: edits{webGrows, hasHalted("web")}, want: "Update"},
+		"in a pause":                                        {edits: edits{webGrows, isPaused}},
 	} {
 		in, _ := planLineup(t, c.edits)
 
-		if got := rollout.AddCapacity(rollout.Input{Cluster: in}, in.StepOf(refOf("web")), false).String(); got != c.want {
+		if got := rollout.AddCapacity(rollout.Input{Cluster: in}, in.StepOf(refOf("web")), c.hasFailure).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

@@ -38,6 +38,9 @@ const (
 	usualBandwidth = 50_000
 )
 
+// standardVCPUs is the code of the quota that the workers count against.
+const standardVCPUs = "L-1216C47A"
+
 // objectSizes has the usual size of each kind in kB, before compression. Other kinds have one. The simulator's objects are smaller.
 var objectSizes = map[string]int{"Pod": 7, "Node": 10, "Deployment": 6, "DaemonSet": 6, "ReplicaSet": 6}
 
@@ -127,7 +130,6 @@ func (b *bigCluster) launchWorkers() {
 		DaemonSets:  []string{"kube-system/cni", "kube-system/dns-cache", "monitoring/logs", "monitoring/exporter"},
 	})
 
-	const standardVCPUs = "L-1216C47A"
 	b.region.SetQuotas(map[string]float64{standardVCPUs: 1e6})
 	b.observe(byWorld)
 	if *alwaysBalancers || b.shape.balancer == "ingress" {

@@ -23,6 +23,7 @@ var (
 	realManager = flag.Bool("etcd-manager", false, "run the etcd-manager in that folder, instead of sim/etcdmanager")
 	only        = flag.String("scenarios", "", "scenarios to run on one cluster, separated by commas (default all)")
 	zones       = flag.String("zones", "a,b,c", "zones that have a control-plane node")
+	workers     = flag.Int("workers", 2, "size of the main group of workers in the scenario requests; from 5 on, the batches grow")
 	keep        = flag.Bool("keep", false, "at the end, keep the cluster running until the file named in the log is removed")
 )
 

@@ -42,6 +42,8 @@ type clusterSpec struct {
 	Restore, Confirm string
 	// RollControlPlaneAt and RollWorkersAt are the values of quorate.dev/roll-at on the groups of those roles, unless they are empty.
 	RollControlPlaneAt, RollWorkersAt string
+	// Workers is the size of the group nodes. Zero means two.
+	Workers int
 	// TargetGroups has an ARN for each of the groups nodes and edge. Without them there is no group edge.
 	TargetGroups map[string]string
 	Paused       bool

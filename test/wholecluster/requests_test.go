@@ -20,7 +20,7 @@ import (
 const orderInterval = 100 * time.Millisecond
 
 // testRequests lets Quorate and then kops replace all workers, while clients that never retry call the shop. One client uses the load
-// balancer of its Service. Two use target groups: that of the two workers of nodes, and that of the only worker of edge.
+// balancer of its Service. Two use target groups: that of the workers of nodes, and that of the only worker of edge.
 func (c *cluster) testRequests(t *testing.T) {
 	c.run(t, `kubectl create service nodeport shop-port --tcp 8080 --node-port 30080; kubectl set selector service shop-port app=shop`)
 
@@ -30,6 +30,7 @@ func (c *cluster) testRequests(t *testing.T) {
 		hosts["the target group of "+group], c.spec.TargetGroups[group] = c.createBalancer(t, group)
 	}
 
+	c.spec.Workers = *workers
 	c.commit(t, c.spec, "Serve the shop through target groups")
 	c.awaitStatus(t, `^success: `)
 
@@ -47,7 +48,14 @@ func (c *cluster) testRequests(t *testing.T) {
 		c.run(t, "kops rolling-update cluster --instance-group-roles Node --force --yes")
 	})
 
+	// A target group that still serves would need a confirmation.
+	c.run(t, `export AWS_DEFAULT_OUTPUT=text
+		for arn in $(aws elbv2 describe-load-balancers --names nodes edge --query 'LoadBalancers[].LoadBalancerArn'); do
+			aws elbv2 delete-load-balancer --load-balancer-arn $arn
+		done`)
+
 	c.spec.Paused = false
+	c.spec.Workers = 0
 	c.spec.TargetGroups = nil
 	c.commit(t, c.spec, "Resume, and remove the target groups")
 	c.awaitStatus(t, `^success: `)

@@ -115,8 +115,8 @@ spec:
   role: Node
   image: 099720109477/{{.WorkerImage}}
   machineType: t3.medium
-  minSize: 2
-  maxSize: 2
+  minSize: {{or .Workers 2}}
+  maxSize: {{or .Workers 2}}
   subnets: [a, b]
   {{- with .WorkerProfile}}
   iam: {profile: "arn:aws:iam::123456789012:instance-profile/{{.}}"}
