@@ -43,11 +43,8 @@ func AllowDetachment(now Observation, owed Owed, group topology.Ref) condition.C
 // IsEmptied reports whether a load balancer may serve now, and has no node once the plan is applied. It is then owed nothing, and the
 // gate lets every target go, so the plan needs a confirmation.
 func (now Observation) IsEmptied(balancer Balancer) bool {
-	for ref, group := range now.Groups {
-		growsForPods := ref.Kind == topology.KindNodePool && !group.IsDeleted
-		if now.keeps(ref, balancer) && (group.Wanted > 0 || growsForPods) {
-			return false
-		}
+	if now.keepsNodes(balancer) {
+		return false
 	}
 
 	for ref := range now.countHealthy(balancer) {
@@ -56,4 +53,15 @@ func (now Observation) IsEmptied(balancer Balancer) bool {
 		}
 	}
 	return balancer.Err != nil && slices.ContainsFunc(balancer.Groups, func(ref topology.Ref) bool { return now.Groups[ref].Role == topology.Worker })
+}
+
+// keepsNodes reports whether a load balancer can have a target once the plan is applied.
+func (now Observation) keepsNodes(balancer Balancer) bool {
+	for ref, group := range now.Groups {
+		growsForPods := ref.Kind == topology.KindNodePool && !group.IsDeleted
+		if now.keeps(ref, balancer) && (group.Wanted > 0 || growsForPods) {
+			return true
+		}
+	}
+	return false
 }

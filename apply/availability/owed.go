@@ -15,12 +15,18 @@ import (
 // or a new commit does not reset it.
 type Owed = map[topology.Ref]input.Owed
 
-// UpdateOwed returns a copy of owed that includes an observation.
+// UpdateOwed returns a copy of owed that includes an observation. A load balancer that the plan empties is owed nothing.
 func UpdateOwed(owed Owed, now Observation) Owed {
 	updated := Owed{}
 	maps.Copy(updated, owed)
 
 	for _, balancer := range now.Balancers {
+		// Once it is detached, it looks like that of a Service, and any new worker would be expected to serve it.
+		if !balancer.IsOfService() && !now.keepsNodes(balancer) {
+			delete(updated, balancer.Ref)
+			continue
+		}
+
 		if entry := now.advanceOwed(balancer, owed); entry.Targets > 0 {
 			updated[balancer.Ref] = entry
 		}

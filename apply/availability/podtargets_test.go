@@ -28,7 +28,7 @@ func observeFront(replicas int, owed Owed, pods ...podTarget) Observation {
 	in.Kubernetes.Replicas = map[string]int{front: replicas}
 	in.Kubernetes.Nodes.ByInstance = map[string]kube.Node{}
 	for _, id := range []string{"a", "b", "c"} {
-		in.Instances = append(in.Instances, topology.Instance{ID: id, Group: nodes, Role: topology.Worker, State: "running", Lifecycle: "InService"})
+		in.Instances = append(in.Instances, topology.Instance{ID: id, Group: nodes, Role: topology.Worker, State: "running", Healthy: true, Lifecycle: "InService"})
 		in.Kubernetes.Nodes.ByInstance[id] = kube.Node{Name: "node-" + id, Ready: true, Schedulable: true}
 	}
 

@@ -21,8 +21,7 @@ type Evictions struct {
 	removals *Removals
 	// claimed has the IDs of the instances that this reconcile begins to drain.
 	claimed map[string]bool
-	// trials has those of the groups with a slow start, and onTrial the IDs of the instances that this reconcile has added to them.
-	trials  map[topology.Ref]trial
+	// onTrial has the IDs of the instances of a slow start whose first pods this reconcile evicts.
 	onTrial map[string]bool
 }
 

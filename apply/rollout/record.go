@@ -41,8 +41,8 @@ type Record struct {
 	Groups map[topology.Ref]int `json:"groups,omitempty"`
 
 	CanaryStatus
-	// Emptied is keyed by instance ID.
-	Emptied map[string]EmptiedNode `json:"emptied,omitempty"`
+	// Trials has an entry for each group that rolls with a slow start.
+	Trials map[topology.Ref]TrialRecord `json:"trials,omitempty"`
 
 	// PortClosedAt is when the rollout last revoked access to a port at which a load balancer reaches the workers.
 	PortClosedAt time.Time `json:"portClosedAt,omitzero"`
@@ -133,7 +133,7 @@ func (r *Record) initMaps() {
 	initMap(&r.LabelCanaries)
 	initMap(&r.DrainCanaries)
 	initMap(&r.Causes)
-	initMap(&r.Emptied)
+	initMap(&r.Trials)
 	initMap(&r.Starved)
 }
 
@@ -194,6 +194,7 @@ func (r *Record) startNewAttempt(v *view) {
 
 	clear(r.Canaries)
 	clear(r.DrainCanaries)
+	clear(r.Trials)
 	maps.DeleteFunc(r.Causes, func(group topology.Ref, _ Cause) bool { return !v.findGroup(group).Halted })
 }
 

@@ -91,18 +91,10 @@ func newState(v *view, record *Record) *State {
 	seen := &assessment{view: v, record: record, ledger: ledger}
 	removals := &Removals{view: v, record: record, ledger: ledger, stranded: map[string]Problem{}}
 
-	evictions := &Evictions{
-		assessment: seen,
-		removals:   removals,
-		claimed:    map[string]bool{},
-		trials:     map[topology.Ref]trial{},
-		onTrial:    map[string]bool{},
-	}
-
 	return &State{
 		Record:      record,
 		Removals:    removals,
-		Evictions:   evictions,
+		Evictions:   &Evictions{assessment: seen, removals: removals, claimed: map[string]bool{}, onTrial: map[string]bool{}},
 		seen:        seen,
 		validations: map[topology.Ref]input.Validation{},
 	}
@@ -129,7 +121,7 @@ func (s *State) recordObservation() {
 		s.Removals.advance()
 		record.updateCanaries(seen)
 		record.updateCauses(seen)
-		record.updateEmptied(seen.view)
+		record.updateTrials(seen)
 		record.updateStarved(seen)
 	}
 	seen.ledger.CloseRecovered(s.Evictions.describeWait)

@@ -3,6 +3,7 @@ package rollout
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -12,24 +13,53 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// An EmptiedNode is a node of a slow start whose pods have left within [pace.TrialTime]. Its instance may be gone.
-type EmptiedNode struct {
-	Group topology.Ref `json:"group"`
-	At    time.Time    `json:"at"`
+// A TrialRecord is what the slow start of one group remembers of its attempt.
+type TrialRecord struct {
+	// FirstMoved has, by evicted workload, the creation time of its first pod on the new nodes.
+	FirstMoved map[string]time.Time `json:"firstMoved,omitempty"`
+	// Emptied has, by instance ID, when each drain of the last [pace.TrialTime] ended. The instance may be gone.
+	Emptied map[string]time.Time `json:"emptied,omitempty"`
 }
 
-// updateEmptied records the drains that have ended, and forgets those that no trial can count any more.
-func (r *Record) updateEmptied(v *view) {
-	for id, instance := range v.instances {
-		if node := v.node(id); node.IsEmpty() && v.in.Rolling[instance.Owner()].SlowStart {
-			r.Emptied[id] = EmptiedNode{Group: instance.Owner(), At: node.DrainedAt}
+// hasTrial reports whether a group may roll faster than kops would by default. One node at a time needs no further limit.
+func (v *view) hasTrial(group topology.Ref) bool {
+	size := v.workers.Groups[group].Size
+	return v.in.Rolling[group].SlowStart && pace.SlowStartSurge(size, size, v.in.SurgeRoom[group]) > 1
+}
+
+// updateTrials records the workloads that have reached new nodes, and the drains that have ended.
+func (r *Record) updateTrials(a *assessment) {
+	maps.DeleteFunc(r.Trials, func(group topology.Ref, _ TrialRecord) bool { return !a.findGroup(group).ReplacesInstances })
+
+	for id, instance := range a.instances {
+		group := instance.Owner()
+		if !a.hasTrial(group) || !a.findGroup(group).ReplacesInstances {
+			continue
+		}
+
+		record := r.Trials[group]
+		initMap(&record.FirstMoved)
+		initMap(&record.Emptied)
+		r.Trials[group] = record
+
+		if node := a.node(id); node.IsEmpty() {
+			record.Emptied[id] = node.DrainedAt
+		}
+		for _, pod := range a.ledger.PodsOn(a.node(id).Name) {
+			hasMoved := r.Workloads[pod.Workload].Ready > 0 && !a.in.Dispositions[id].IsOld()
+			if first, has := record.FirstMoved[pod.Workload]; hasMoved && (!has || pod.Created.Before(first)) {
+				record.FirstMoved[pod.Workload] = pod.Created
+			}
 		}
 	}
-	maps.DeleteFunc(r.Emptied, func(_ string, node EmptiedNode) bool { return v.in.At.Sub(node.At) > pace.TrialTime })
+
+	for _, record := range r.Trials {
+		maps.DeleteFunc(record.Emptied, func(_ string, at time.Time) bool { return a.in.At.Sub(at) > pace.TrialTime })
+	}
 }
 
 // A trial bounds what a slow start loses to a workload that fails some minutes after it has moved. An evicted workload is on trial
-// until one of its pods has lasted for [pace.TrialTime] on the group's new nodes.
+// for [pace.TrialTime] from when it first reaches the group's new nodes.
 //
 // Say a service has a memory leak with the new kernel, and dies after four minutes. Its pods are ready at first, so every other check
 // passes, and batches that triple would have reached half of the group by then. A service that first moves with the fortieth node gets
@@ -40,48 +70,29 @@ type trial struct {
 	since    time.Time
 	// left is how many more nodes may lose their pods, apart from those that are losing them now.
 	left int
-	// firstMoved has, by evicted workload, the creation time of its oldest pod on the new nodes.
-	firstMoved map[string]time.Time
 }
 
-// findTrial returns the trial of a group. It is computed once in a reconcile.
+// findTrial returns the trial of a group.
 func (e *Evictions) findTrial(group topology.Ref) trial {
-	if found, isKnown := e.trials[group]; isKnown {
-		return found
-	}
-
-	firstMoved := map[string]time.Time{} // by workload
-	for id, instance := range e.instances {
-		if instance.Owner() != group || e.in.Dispositions[id].IsOld() {
-			continue
-		}
-		for _, pod := range e.ledger.PodsOn(e.node(id).Name) {
-			wasEvicted := e.record.Workloads[pod.Workload].Ready > 0 && !e.isIgnored(pod.Workload)
-			if first, has := firstMoved[pod.Workload]; wasEvicted && (!has || pod.Created.Before(first)) {
-				firstMoved[pod.Workload] = pod.Created
-			}
-		}
-	}
-
-	found := trial{since: e.in.At, firstMoved: firstMoved}
+	record := e.record.Trials[group]
+	found := trial{since: e.in.At}
 	hasAnyPassed := false
-	for _, workload := range slices.Sorted(maps.Keys(firstMoved)) {
-		switch first := firstMoved[workload]; {
+	for workload, first := range record.FirstMoved {
+		isEarliest := first.Before(found.since) || (first.Equal(found.since) && workload < found.workload)
+		switch {
 		case e.in.At.Sub(first) > pace.TrialTime:
 			hasAnyPassed = true
-		case first.Before(found.since):
-			found.workload, found.since = workload, first
+		case isEarliest && !e.isIgnored(workload):
+			found = trial{workload: workload, since: first}
 		}
 	}
 
 	found.left = pace.TrialLimit(e.workers.Groups[group].Size, hasAnyPassed)
-	for _, node := range e.record.Emptied {
-		if found.workload != "" && node.Group == group && !node.At.Before(found.since) {
+	for _, at := range record.Emptied {
+		if found.workload != "" && !at.Before(found.since) {
 			found.left--
 		}
 	}
-
-	e.trials[group] = found
 	return found
 }
 
@@ -96,7 +107,7 @@ func (t trial) describe() condition.Condition {
 // needsTrial reports whether the pods of a worker move to nodes that may harm them, at a pace that the user has not chosen.
 func (e *Evictions) needsTrial(id string) bool {
 	instance, exists := e.instances[id]
-	if !exists || !e.in.Rolling[instance.Owner()].SlowStart {
+	if !exists || !e.hasTrial(instance.Owner()) {
 		return false
 	}
 	return e.node(id).Ready && e.record.Baseline.Instances[id] && !e.isReverted(e.groupOf(id))
@@ -148,16 +159,17 @@ func (e *Evictions) evictsLater(id string) bool {
 
 // limitCordons returns those of a group's workers that may be cordoned during its trial, and what the others wait for.
 func (e *Evictions) limitCordons(group topology.Ref, ids []string) (admitted []string, wait condition.Condition) {
+	found := e.findTrial(group)
 	busy := e.countTrialDrains(group, e.isDraining)
 	for _, id := range ids {
 		switch {
 		case !e.needsTrial(id), e.evictsLater(id):
 			admitted = append(admitted, id)
-		case busy < e.findTrial(group).left:
+		case busy < found.left:
 			admitted = append(admitted, id)
 			busy++
 		default:
-			wait = e.findTrial(group).describe()
+			wait = found.describe()
 		}
 	}
 	return admitted, wait
@@ -166,22 +178,38 @@ func (e *Evictions) limitCordons(group topology.Ref, ids []string) (admitted []s
 // BeginsTrial reports whether a worker has a workload that has yet to reach the new nodes. The sooner that moves, the sooner it has passed.
 func (e *Evictions) BeginsTrial(id string) bool {
 	return e.needsTrial(id) && slices.ContainsFunc(e.ledger.PodsOn(e.node(id).Name), func(pod *kube.Pod) bool {
-		return e.findTrial(e.instances[id].Owner()).firstMoved[pod.Workload].IsZero()
+		return e.record.Trials[e.instances[id].Owner()].FirstMoved[pod.Workload].IsZero()
 	})
+}
+
+// hasBegunEvicting reports whether a worker's drain has got as far as its pods.
+func (e *Evictions) hasBegunEvicting(id string) bool {
+	return e.onTrial[id] || (e.isDraining(id) && e.node(id).PodsToEvict != nil)
+}
+
+// checkFailedTrial returns a wait for a worker that has yet to evict a pod, if an evicted workload has failed since its cordon.
+func (e *Evictions) checkFailedTrial(id string) condition.Condition {
+	if !e.needsTrial(id) || e.hasBegunEvicting(id) {
+		return condition.Condition{}
+	}
+	return condition.First(e.subjects.listWaits(func(s subject) bool { return strings.HasPrefix(s.id, evictedPrefix) && s.hasRegressed() })...)
 }
 
 // ClaimTrial returns what the first eviction from a worker of a rollout waits for, or counts the worker against its group's trial.
 func (e *Evictions) ClaimTrial(id string) condition.Condition {
-	isEvicting := func(id string) bool { return e.onTrial[id] || (e.isDraining(id) && e.node(id).PodsToEvict != nil) }
-	if !e.needsTrial(id) || isEvicting(id) {
+	if !e.needsTrial(id) || e.hasBegunEvicting(id) {
 		return condition.Condition{}
 	}
 
-	group := e.instances[id].Owner()
+	if wait := e.checkFailedTrial(id); wait.IsSet() {
+		return wait
+	}
 	if canary := e.record.Canaries[topology.Worker]; canary != nil && !canary.Passed && canary.Instance != id {
 		return condition.Of(condition.CanaryFirst)
 	}
-	if found := e.findTrial(group); e.countTrialDrains(group, isEvicting) >= found.left {
+
+	group := e.instances[id].Owner()
+	if found := e.findTrial(group); e.countTrialDrains(group, e.hasBegunEvicting) >= found.left {
 		return found.describe()
 	}
 	e.onTrial[id] = true

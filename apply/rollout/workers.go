@@ -243,7 +243,7 @@ func (s *State) ExplainStall(in input.Cluster, group topology.Ref, id string) co
 	if !in.Limits.Stalled || !in.Kubernetes.Nodes.ByInstance[id].Ready || isForced {
 		return condition.Condition{}
 	}
-	return s.Evictions.CheckOtherReplicas(id)
+	return condition.First(s.Evictions.CheckOtherReplicas(id), s.Evictions.checkFailedTrial(id))
 }
 
 // RecordWorkerDrain records what runs on a node whose drain is about to begin.
