@@ -104,7 +104,7 @@ func ReadClassicHealth(ctx context.Context, api classicelb.DescribeInstanceHealt
 // WorkerBalancers reads the load balancers that are attached to groups without etcd members, and those with which a controller may
 // have registered the cluster's nodes. One that cannot be read has its error, and hides no other.
 func (r AWSReader) WorkerBalancers(ctx context.Context, state actual.State) []actual.Balancer {
-	balancers := listAttachedBalancers(state)
+	balancers := ListAttachedBalancers(state)
 	for _, group := range state.Facts.ServiceTargetGroups {
 		balancers = append(balancers, actual.Balancer{Ref: topology.Given(group.ARN), ID: group.ARN, TargetsPods: group.TargetsPods})
 	}
@@ -136,8 +136,8 @@ func (r AWSReader) WorkerBalancers(ctx context.Context, state actual.State) []ac
 // maxBalancerReads bounds the requests at one moment. A cluster may have a hundred Services.
 const maxBalancerReads = 8
 
-// listAttachedBalancers returns the load balancers of the groups without etcd members, each with all groups that share it.
-func listAttachedBalancers(state actual.State) (balancers []actual.Balancer) {
+// ListAttachedBalancers returns the load balancers of the groups without etcd members, each with all groups that share it.
+func ListAttachedBalancers(state actual.State) (balancers []actual.Balancer) {
 	var refs []topology.Ref
 	attached := map[topology.Ref][]topology.Ref{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {

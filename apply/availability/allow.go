@@ -115,6 +115,9 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 	if lost == 0 || r.hasSuccessors(balancer) {
 		return condition.Condition{}
 	}
+	if r.IsEmptied(balancer) {
+		return r.checkEmptying(balancer)
+	}
 
 	owes := r.countOwed(balancer, owed)
 	needed := owes - r.Groups[r.group].MaxUnavailable

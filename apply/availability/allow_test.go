@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -76,6 +77,7 @@ type allowCase struct {
 	neverHealthy []topology.Ref
 	served       []string
 	leaving      []string
+	emptying     confirm.Request
 
 	want     condition.MessageID
 	wantText string
@@ -86,7 +88,7 @@ func runAllowCases(t *testing.T, cases []allowCase) {
 
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			now := Observation{Groups: tc.groups, Workers: tc.workers, Balancers: tc.balancers}
+			now := Observation{Groups: tc.groups, Workers: tc.workers, Balancers: tc.balancers, Emptying: tc.emptying}
 			leaving := slices.Clone(tc.leaving)
 
 			got := Allow(now, Owed{shop: {Targets: tc.owed, NeverHealthy: tc.neverHealthy, Served: tc.served}}, leaving)
@@ -497,6 +499,18 @@ func TestALoadBalancerIsOwedItsTargetsAcrossGroups(t *testing.T) {
 			balancers: attached(targets{"a": healthy, "b": healthy}, nodes),
 			owed:      2,
 			leaving:   []string{"a", "b"},
+			emptying:  confirm.Request{ID: "targets-1", Value: "targets-1"},
+			want:      condition.BalancersEmptied,
+			wantText:  "targets-1",
+		},
+		{
+			name:      "and someone has confirmed that",
+			groups:    groups{nodes: sized(2).shrinkingTo(0), batch: sized(2)},
+			workers:   twoGroups,
+			balancers: attached(targets{"a": healthy, "b": healthy}, nodes),
+			owed:      2,
+			leaving:   []string{"a", "b"},
+			emptying:  confirm.Request{ID: "targets-1", Confirmed: true},
 		},
 		{
 			name:      "groups that share a load balancer share its maxUnavailable",

@@ -31,7 +31,9 @@ func AllowDetachment(now Observation, owed Owed, group topology.Ref) condition.C
 		}
 
 		switch needed := now.countOwed(balancer, owed); {
-		case balancer.Err != nil:
+		case now.IsEmptied(balancer) && now.checkEmptying(balancer).IsSet():
+			return now.checkEmptying(balancer)
+		case balancer.Err != nil && !now.IsEmptied(balancer):
 			return wait("cannot be read: " + awscall.Explain(balancer.Err))
 		case lost > 0 && left < needed:
 			return wait(fmt.Sprintf("needs %d healthy targets and would have %d", needed, left))
@@ -40,10 +42,10 @@ func AllowDetachment(now Observation, owed Owed, group topology.Ref) condition.C
 	return condition.Condition{}
 }
 
-// IsEmptied reports whether a load balancer may serve now, and has no node once the plan is applied. It is then owed nothing, and the
-// gate lets every target go, so the plan needs a confirmation.
+// IsEmptied reports whether a load balancer may serve now, and has no node once the plan is applied. Its targets
+// then leave only with a confirmation.
 func (now Observation) IsEmptied(balancer Balancer) bool {
-	if now.keepsNodes(balancer) {
+	if now.KeepsNodes(balancer) {
 		return false
 	}
 
@@ -55,8 +57,19 @@ func (now Observation) IsEmptied(balancer Balancer) bool {
 	return balancer.Err != nil && slices.ContainsFunc(balancer.Groups, func(ref topology.Ref) bool { return now.Groups[ref].Role == topology.Worker })
 }
 
-// keepsNodes reports whether a load balancer can have a target once the plan is applied.
-func (now Observation) keepsNodes(balancer Balancer) bool {
+// checkEmptying returns a wait until a user has agreed that a load balancer loses its last target.
+func (now Observation) checkEmptying(balancer Balancer) condition.Condition {
+	switch {
+	case now.Emptying.Confirmed:
+		return condition.Condition{}
+	case now.Emptying.ID == "":
+		return condition.Of(condition.LeftToNext, "why", "load balancer "+balancer.Name()+" has got a healthy target since the plan was made")
+	}
+	return condition.Of(condition.BalancersEmptied, "balancers", balancer.Name(), "confirm", now.Emptying.Value)
+}
+
+// KeepsNodes reports whether a load balancer can have a target once the plan is applied.
+func (now Observation) KeepsNodes(balancer Balancer) bool {
 	for ref, group := range now.Groups {
 		growsForPods := ref.Kind == topology.KindNodePool && !group.IsDeleted
 		if now.keeps(ref, balancer) && (group.Wanted > 0 || growsForPods) {

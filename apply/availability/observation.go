@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
@@ -19,6 +20,8 @@ type Observation struct {
 	Workers map[string]Worker
 	// Balancers leaves out those in quorate.dev/ignore-health.
 	Balancers []Balancer
+	// Emptying is [input.Target.Emptying].
+	Emptying confirm.Request
 }
 
 // A Group is an Auto Scaling group or a node pool.
@@ -71,7 +74,7 @@ func IgnoreAs(balancer actual.Balancer) string { return "load-balancer/" + balan
 
 // Observe extracts the gate's observation from that of a reconcile.
 func Observe(in input.Cluster) Observation {
-	now := Observation{Groups: map[topology.Ref]Group{}, Workers: map[string]Worker{}}
+	now := Observation{Groups: map[topology.Ref]Group{}, Workers: map[string]Worker{}, Emptying: in.Emptying}
 	for _, instance := range in.Instances {
 		if !instance.IsGone() && !instance.IsInWarmPool() {
 			now.Workers[instance.ID] = observeWorker(in, instance)

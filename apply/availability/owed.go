@@ -22,7 +22,7 @@ func UpdateOwed(owed Owed, now Observation) Owed {
 
 	for _, balancer := range now.Balancers {
 		// Once it is detached, it looks like that of a Service, and any new worker would be expected to serve it.
-		if !balancer.IsOfService() && !now.keepsNodes(balancer) {
+		if !balancer.IsOfService() && !now.KeepsNodes(balancer) {
 			delete(updated, balancer.Ref)
 			continue
 		}

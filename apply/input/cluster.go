@@ -139,6 +139,8 @@ type Target struct {
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// SurgeRoom has, for each group with a slow start, how many more instances the quotas and the subnets can spare for it.
 	SurgeRoom map[topology.Ref]int
+	// Emptying is the confirmation for the load balancers that the plan leaves without a target. It is zero if there are none.
+	Emptying confirm.Request
 	// StrandsWorkloads is set if a user has confirmed that the new node labels leave a workload without a node.
 	StrandsWorkloads bool
 	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.

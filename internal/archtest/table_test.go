@@ -164,8 +164,8 @@ var importRules = map[string]importRule{
 	"apply/admission": {[]string{"internal/condition"}, "it is one table"},
 	"apply/availability": {
 		[]string{
-			"actual", "apply/disruption", "apply/input", "diff", "internal/awscall", "internal/condition", "internal/kube",
-			"internal/lists", "internal/netutil", "internal/topology",
+			"actual", "apply/disruption", "apply/input", "diff", "internal/awscall", "internal/condition", "internal/confirm",
+			"internal/kube", "internal/lists", "internal/netutil", "internal/topology",
 		},
 		"it keeps workers in service, and must hold even if the status, the pace and the halts are wrong",
 	},

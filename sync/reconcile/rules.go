@@ -94,7 +94,7 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 
 	// quorate apply makes all changes of a plan or none, and so does the first plan for a cluster.
 	isManaged := run.Source.TracksDrift() && planned.Accepted.Digest != ""
-	isUnconfirmed := verdict != nil && verdict.Reason.Is(condition.DriftConflict, condition.WorkloadsStranded, condition.BalancersEmptied)
+	isUnconfirmed := verdict != nil && verdict.Reason.Is(condition.DriftConflict, condition.WorkloadsStranded)
 	isRefused := isManaged && (len(planned.Plan.Forbidden()) > 0 || isUnconfirmed)
 	if planned.Pause().IsSet() || (!waits && !isRefused) {
 		return nil

@@ -142,8 +142,8 @@ func TestARenameEmptiesATargetGroupOnlyWithAConfirmation(t *testing.T) {
 		renamed := controlPlaneOnly + withSize(renamedWorkers[len(controlPlaneOnly):], 3)
 
 		n.commitManifest(renamed, "rename")
+		n.reconcileForMinutes(30)
 		id := n.awaitRequest(confirm.EmptyBalancer)
-		n.reconcileForMinutes(20)
 
 		n.wantBlockedBy(condition.BalancersEmptied)
 		if reason := n.last.Status.SyncReason().String(); !strings.Contains(reason, "shop-0") {

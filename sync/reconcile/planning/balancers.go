@@ -4,16 +4,16 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/availability"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/internal/topology"
 )
 
-// findEmptiedBalancers returns the names of the load balancers that the plan leaves without a target. It makes no request unless workers
-// go for good, or leave a load balancer. A stop and a teardown have confirmations of their own.
+// findEmptiedBalancers returns the names of the load balancers that the plan leaves without a target. It makes no request unless one
+// loses its last group. A stop and a teardown have confirmations of their own.
 func (p Planner) findEmptiedBalancers(ctx context.Context, planned *draft) (names []string) {
 	takesTargets := slices.ContainsFunc(planned.Plan.Changes, func(change diff.Change) bool {
 		return len(change.Surplus()) > 0 || len(change.ListDetachments()) > 0
@@ -22,13 +22,20 @@ func (p Planner) findEmptiedBalancers(ctx context.Context, planned *draft) (name
 		return nil
 	}
 
-	// Any worker may take over the targets of a Service, so those are searched for only if none is left.
 	in := planned.Input(planned.manifests)
 	in.Kubernetes.Nodes = planned.nodes.Nodes
-	for _, group := range availability.Observe(in).Groups {
-		if group.Role == topology.Worker && group.Wanted > 0 {
-			in.Facts.ServiceTargetGroups = nil
-		}
+	groups := availability.Observe(in)
+
+	// Any worker may take over the targets of a Service, so those are searched for only if none is left.
+	servicesKeepNodes := groups.KeepsNodes(availability.Balancer{})
+	losesGroups := slices.ContainsFunc(discovery.ListAttachedBalancers(in.State), func(attached actual.Balancer) bool {
+		return !groups.KeepsNodes(availability.Balancer{Balancer: attached})
+	})
+	if servicesKeepNodes && !losesGroups {
+		return nil
+	}
+	if servicesKeepNodes {
+		in.Facts.ServiceTargetGroups = nil
 	}
 	in.Balancers = in.LocateTargets(p.Observer.AWS.WorkerBalancers(ctx, in.State))
 
@@ -42,15 +49,11 @@ func (p Planner) findEmptiedBalancers(ctx context.Context, planned *draft) (name
 	return names
 }
 
-// confirmEmptied makes the plan wait for a confirmation if it leaves load balancers without a target.
+// confirmEmptied asks for the confirmation without which the worker gate keeps the targets of these load balancers. The rest of the plan
+// need not wait for it: the successor of a renamed group can then be attached to them instead.
 func (d *draft) confirmEmptied(names []string) {
-	if len(names) == 0 {
-		return
-	}
-
-	balancers := condition.Long{Whole: printable.List(names), Short: names[0]}
-	request := d.Confirmations.RequestOnce(confirm.EmptyBalancer, "leave load balancer "+balancers.Whole+" without a target", names...)
-	if !request.Confirmed {
-		d.stranded = condition.Of(condition.BalancersEmptied, "balancers", balancers, "confirm", request.Value)
+	if len(names) > 0 {
+		effect := "leave load balancer " + printable.List(names) + " without a target"
+		d.emptying = d.Confirmations.RequestOnce(confirm.EmptyBalancer, effect, names...)
 	}
 }

@@ -26,7 +26,6 @@ type Checks struct {
 	overridden         []preflight.Finding
 	stranded           []rollout.StrandedClaim
 	deselected         []string
-	emptied            []string
 	surgeRoom          map[topology.Ref]int
 }
 
@@ -56,8 +55,6 @@ func (p Planner) runChecks(ctx context.Context, planned *draft) error {
 	planned.confirmLostLabels(deselected)
 	stranded := planned.forecastPlacement(ctx, p.Kubernetes)
 	planned.confirmStranded(stranded)
-	emptied := p.findEmptiedBalancers(ctx, planned)
-	planned.confirmEmptied(emptied)
 
 	// A refused plan is checked again, because its problems may go away.
 	if cache != nil && len(planned.Plan.Forbidden()) == 0 && !planned.podsUnknown {
@@ -68,7 +65,6 @@ func (p Planner) runChecks(ctx context.Context, planned *draft) error {
 			overridden: found.Problems,
 			stranded:   stranded,
 			deselected: deselected,
-			emptied:    emptied,
 			surgeRoom:  found.SurgeRoom,
 		}
 	}
@@ -87,7 +83,6 @@ func (d *draft) reuseChecks(earlier Checks) {
 	d.Blockers = earlier.blockers
 	d.confirmLostLabels(earlier.deselected)
 	d.confirmStranded(earlier.stranded)
-	d.confirmEmptied(earlier.emptied)
 	d.surgeRoom = earlier.surgeRoom
 }
 

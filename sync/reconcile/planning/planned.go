@@ -79,9 +79,10 @@ type Planned struct {
 	inventory   diff.Inventory                    // the resources that the cluster is proven to own
 	orderedBy   order.Status                      // the group statuses that Steps is sorted by
 	incomplete  bool                              // AWS omitted something, or Kubernetes did not respond
-	stranded    condition.Condition               // the volumes, workloads or load balancers that would be left without a node, until that is confirmed
+	stranded    condition.Condition               // the volumes or workloads that would be left without a node, until that is confirmed
 	strandsPods bool                              // that is confirmed for workloads
 	prices      prices.Region                     // those of the cluster's region, or zero
+	emptying    confirm.Request                   // see [input.Target.Emptying]
 	surgeRoom   map[topology.Ref]int              // see [input.Target.SurgeRoom]
 	endedHalts  map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
 	lost        groupstatus.ByGroup               // the attempts that stay halted for the loss of their record
@@ -105,6 +106,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 			Plan:             p.Plan,
 			Steps:            p.Steps,
 			Rolling:          p.rollingSettings(),
+			Emptying:         p.emptying,
 			SurgeRoom:        p.surgeRoom,
 			StrandsWorkloads: p.strandsPods,
 			EndedHalts:       p.endedHalts,
