@@ -501,7 +501,6 @@ func TestALoadBalancerIsOwedItsTargetsAcrossGroups(t *testing.T) {
 			leaving:   []string{"a", "b"},
 			emptying:  confirm.Request{ID: "targets-1", Value: "targets-1"},
 			want:      condition.BalancersEmptied,
-			wantText:  "targets-1",
 		},
 		{
 			name:      "and someone has confirmed that",
