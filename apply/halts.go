@@ -38,6 +38,12 @@ func ListHalts(in input.Cluster, state *rollout.State, report Report) (halts []H
 	if !in.Mode.AppliesPlan() && len(halts) == 0 && !isHalting {
 		waits = append(waits, state.ListRegressions()...)
 	}
+	// A removal that first waits for the control plane is halted all the same. Otherwise its halt would end, and be notified again.
+	for _, out := range report.Outcomes {
+		if out.State != Done && len(in.Plan.Change(out.Ref).Surplus()) > 0 {
+			waits = append(waits, state.Removals.Halt().WithSubject(out.Ref))
+		}
+	}
 	waits = slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.HaltsWithoutRollback() })
 	slices.SortStableFunc(waits, func(a, b condition.Condition) int { return a.Since.Compare(b.Since) })
 

@@ -207,7 +207,9 @@ func (e *executor) describeWorkers(remove action.RemoveWorkers, batch rollout.Wo
 	}
 
 	unreplaced := pace.SelectUnreplaced(batch.Group, ending)
+	early := pace.SelectEarly(batch.Group, unreplaced)
 	for _, w := range workers {
+		w.IsEarly = slices.Contains(early, w.ID)
 		w.InRollout = remove.Reason == action.ForRollout
 		w.Surplus = remove.Reason == action.ForScaleDown
 		w.Unreplaced = w.Surplus || slices.Contains(unreplaced, w.ID)

@@ -60,6 +60,16 @@ func (c Cluster) ImageRequests() []ImageRequest {
 	return requests
 }
 
+// ImageRefreshes returns the values of quorate.dev/refresh-image that apply to each group, as one text.
+func (c Cluster) ImageRefreshes() map[topology.Ref]string {
+	refreshes := map[topology.Ref]string{}
+	for _, group := range c.manifest.groups {
+		own := group.Metadata.Annotations[annotationPrefix+refreshImage]
+		refreshes[c.manifest.groupRef(group)] = c.manifest.annotationValue(refreshImage) + "\n" + own
+	}
+	return refreshes
+}
+
 // A ResolvedImage is an [ImageRequest] with the AMI that a plan has chosen for it.
 type ResolvedImage struct {
 	ImageRequest

@@ -194,3 +194,23 @@ func stringsAt(value any, path, pattern string) map[string]string {
 	}
 	return found
 }
+
+// Locate returns the file and line of a field, such as "InstanceGroup nodes spec.hooks" or "Cluster spec.sshAccess", or of an addon
+// object, such as "ConfigMap shop/web". It returns "" for a document that the manifests lack.
+func (c Cluster) Locate(field string) string {
+	sources := map[string]kopsspec.Source{"Cluster": c.manifest.Source}
+	for _, group := range c.manifest.groups {
+		sources["InstanceGroup "+group.Name()] = group.Source
+	}
+	for _, addon := range c.manifest.addons {
+		sources[addon.Kind+" "+strings.TrimPrefix(addon.Namespace+"/"+addon.Name, "/")] = addon.Source
+	}
+
+	for document, source := range sources {
+		if path, found := strings.CutPrefix(field+" ", document+" "); found {
+			at := source.At(strings.TrimSpace(path))
+			return fmt.Sprintf("%s:%d", at.File, at.Line)
+		}
+	}
+	return ""
+}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
@@ -31,7 +31,11 @@ func documentChanges(file, want, have string) []FieldChange {
 	haveDocument, haveOK := yamldoc.Parse(have)
 	if wantOK && haveOK {
 		differ.isSecret = isSecretObject(wantDocument) || isSecretObject(haveDocument)
-		differ.diffValues(nil, wantDocument, haveDocument)
+		for _, edit := range (manifest.Edit{Old: haveDocument, New: wantDocument}).Leaves(yamldoc.NamedChildren) {
+			if !yamldoc.EqualAsText(edit.New, edit.Old) {
+				differ.addChange(edit.Path, edit.New, edit.Old)
+			}
+		}
 		if len(differ.changes) == 0 && strings.HasSuffix(file, "/control/etcd-cluster-spec") {
 			return nil // etcd-manager reformats this file whenever it creates or restores a cluster
 		}
@@ -57,6 +61,9 @@ func isGenerationOrHash(c FieldChange) bool {
 
 func formatLength(text string) string { return fmt.Sprintf("%d bytes", len(text)) }
 
+// usersAddon is the addon in which kops installs the Kubernetes objects among the manifests.
+const usersAddon = "cluster-addons.kops.k8s.io"
+
 // A documentDiff collects the differences between two versions of one file.
 type documentDiff struct {
 	file    string
@@ -66,23 +73,6 @@ type documentDiff struct {
 	isSecret bool
 }
 
-// diffValues recursively compares the values at keyPath, and records a change for each leaf that differs.
-func (d *documentDiff) diffValues(keyPath []string, want, have any) {
-	wantChildren, wantHasChildren := yamldoc.NamedChildren(want)
-	haveChildren, haveHasChildren := yamldoc.NamedChildren(have)
-	if !wantHasChildren || !haveHasChildren {
-		if !yamldoc.EqualAsText(want, have) {
-			d.addChange(keyPath, want, have)
-		}
-		return
-	}
-
-	for _, key := range lists.UnionKeys(wantChildren, haveChildren) {
-		childPath := append(slices.Clone(keyPath), key)
-		d.diffValues(childPath, wantChildren[key], haveChildren[key])
-	}
-}
-
 // addChange records that the setting at keyPath differs, with both values formatted for display. Duplicates are dropped.
 func (d *documentDiff) addChange(keyPath []string, want, have any) {
 	if slices.Contains(keyPath, "args") {
@@ -90,9 +80,12 @@ func (d *documentDiff) addChange(keyPath []string, want, have any) {
 	}
 
 	displayPath := keyPath
-	if d.isSecret {
-		// Every value at this path is hidden.
-		displayPath = []string{"Secret"}
+	switch {
+	case d.isSecret:
+		displayPath = []string{"Secret"} // every value at this path is hidden
+	case !strings.Contains(d.file, usersAddon):
+		// kops makes the arguments and the ConfigMaps of its own addons from fields that the plan shows anyway.
+		displayPath = slices.DeleteFunc(slices.Clone(keyPath), func(key string) bool { return key == "args" || key == "data" })
 	}
 	change := FieldChange{
 		Setting: strings.Join(keyPath, "."),

@@ -38,6 +38,8 @@ type Plan struct {
 	// relaxedGroups lists the groups whose rolling update settings are more permissive than those of the last commit that Quorate
 	// accepted.
 	relaxedGroups []topology.InstanceGroup
+	// laterRisks are those of the [Instructions] that a plan between two commits edits.
+	laterRisks []Risk
 	// NeedlessPins lists the groups that Terraform or a user has pinned to a version, although $Latest has the same, desired content.
 	NeedlessPins []topology.Ref
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.

@@ -101,6 +101,10 @@ func (p Plan) Risks() map[Risk]int {
 		counts[rollRisk(group)]++
 	}
 
+	for _, risk := range p.laterRisks {
+		counts[risk]++
+	}
+
 	// Workloads select nodes by their labels, so they can lose their nodes although none is replaced.
 	for _, c := range p.Changes {
 		if c.overwritesNodeLabels() {
@@ -117,6 +121,7 @@ type IndirectRisk string
 const (
 	OverwrittenLabel IndirectRisk = "a node label is changed or removed"
 	RelaxedSettings  IndirectRisk = "a safeguard of the rolling update is changed"
+	LaterEffect      IndirectRisk = "an annotation can replace nodes or data when it is applied"
 )
 
 // IndirectRisk returns what makes [Plan.Risk] higher than the risk of what the plan does, or "" if it is not higher.
@@ -127,6 +132,8 @@ func (p Plan) IndirectRisk() IndirectRisk {
 		return ""
 	case slices.ContainsFunc(p.relaxedGroups, func(group topology.InstanceGroup) bool { return rollRisk(group) == risk }):
 		return RelaxedSettings
+	case slices.Contains(p.laterRisks, risk):
+		return LaterEffect
 	}
 	return OverwrittenLabel
 }

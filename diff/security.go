@@ -2,18 +2,20 @@ package diff
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/diff/security"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/yamldoc"
 )
 
 // ClassifySecurity sets [Plan.Security] to the findings of [security.Classify], and to those for the access that the plan's new SSH
 // keys give, or that stays with what it keeps.
-func (p *Plan) ClassifySecurity(applied, wanted manifest.Set, peers ...manifest.Set) {
+func (p *Plan) ClassifySecurity(applied, wanted manifest.Set) {
 	have := manifest.Parse(applied)
-	findings := security.Classify(have, manifest.Parse(wanted), peers)
+	findings := security.Classify(have, manifest.Parse(wanted))
 	if have.Cluster != nil {
 		findings = append(findings, classifyKeyPairs(p.Changes)...)
 	}
@@ -24,6 +26,15 @@ func (p *Plan) ClassifySecurity(applied, wanted manifest.Set, peers ...manifest.
 	}
 	security.Sort(findings)
 	p.Security = findings
+}
+
+// LocateFindings tells reviewers where to read the values that the findings do not quote. locate gets [security.Finding.Path].
+func (p *Plan) LocateFindings(locate func(path string) string) {
+	for i, finding := range p.Security {
+		if strings.Contains(finding.After, redact.Hidden) {
+			p.Security[i].At = locate(finding.Path)
+		}
+	}
 }
 
 // classifyKeyPairs returns a finding for each SSH key that the changes import.

@@ -1,10 +1,9 @@
 package diff
 
 import (
-	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/yamldoc"
@@ -47,37 +46,24 @@ func (c Change) Settings() []Setting {
 		group = ""
 	}
 
-	wantSpec := yamldoc.ParseMap(want.Content)["spec"]
-	haveSpec := yamldoc.ParseMap(have.Content)["spec"]
-	return compareSettings(group, []string{"spec"}, wantSpec, haveSpec)
-}
+	spec := manifest.Edit{Path: []string{"spec"}, Old: yamldoc.ParseMap(have.Content)["spec"], New: yamldoc.ParseMap(want.Content)["spec"]}
 
-// compareSettings recursively compares the values at keyPath, and returns a Setting for each leaf that differs.
-func compareSettings(group string, keyPath []string, want, have any) []Setting {
-	if yamldoc.EqualAsText(want, have) {
-		return nil
-	}
-
-	wantChildren, wantHasChildren := yamldoc.Children(want)
-	haveChildren, haveHasChildren := yamldoc.Children(have)
-	keys := lists.UnionKeys(wantChildren, haveChildren)
-	if wantHasChildren && haveHasChildren && len(keys) > 0 {
-		var found []Setting
-		for _, key := range keys {
-			childPath := append(slices.Clone(keyPath), key)
-			found = append(found, compareSettings(group, childPath, wantChildren[key], haveChildren[key])...)
+	var settings []Setting
+	for _, edit := range spec.Leaves(yamldoc.Children) {
+		if yamldoc.EqualAsText(edit.New, edit.Old) {
+			continue
 		}
-		return found
-	}
 
-	setting := Setting{
-		Group: group,
-		Path:  strings.Join(keyPath, "."),
-		Have:  redact.Setting(keyPath, have),
-		Want:  redact.Setting(keyPath, want),
+		setting := Setting{
+			Group: group,
+			Path:  strings.Join(edit.Path, "."),
+			Have:  redact.Setting(edit.Path, edit.Old),
+			Want:  redact.Setting(edit.Path, edit.New),
+		}
+		if setting.Have == setting.Want {
+			setting.Want += changedSuffix
+		}
+		settings = append(settings, setting)
 	}
-	if setting.Have == setting.Want {
-		setting.Want += changedSuffix
-	}
-	return []Setting{setting}
+	return settings
 }

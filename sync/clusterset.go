@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/promotion"
@@ -55,6 +56,8 @@ type managedCluster struct {
 	filesHash string
 	// skipErr, if set, is why the cluster has no valid manifests. want then has only its location and drift schedule.
 	skipErr error
+	// hold is set if the head's manifests are not authorised. want then has the last that were.
+	hold authorization.Hold
 
 	// running is set while a reconcile is queued or running.
 	running bool
@@ -218,13 +221,15 @@ func (set *clusterSet) replaceClusters(units map[string]manifests.Unit, members 
 
 		filesChanged := managed.unit != next.unit || set.units[next.unit].Hash != units[next.unit].Hash
 		validityChanged := (managed.skipErr == nil) != (next.skipErr == nil)
-		if !known || filesChanged || validityChanged {
+		holdChanged := managed.hold.Reason.String() != next.hold.Reason.String() || managed.hold.Cluster.Digest != next.hold.Cluster.Digest
+		if !known || filesChanged || validityChanged || holdChanged {
 			changed = append(changed, name)
 		}
 
 		managed.want = next.want
 		managed.unit = next.unit
 		managed.skipErr = next.skipErr
+		managed.hold = next.hold
 		managed.filesHash = units[next.unit].Hash
 		clusters[name] = managed
 		set.scheduleDrift(name, managed.want.Policy.DriftSchedule)

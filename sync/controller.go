@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -66,6 +67,8 @@ type controllerConfig struct {
 	Schedule *schedule.Schedule
 	Queue    *queue.Queue
 	Backend  backend
+	// Approvals is nil for a service that only plans, and so has nothing to hold.
+	Approvals approvalsBackend
 
 	// Poster and Auditor are nil for a service that posts no statuses, or writes no audit log.
 	Poster     commitstatus.Poster
@@ -125,6 +128,18 @@ func newController(cfg controllerConfig) *controller {
 			Owner:      reader.Owner,
 			Parallel:   reader.Parallel,
 		},
+	}
+
+	if cfg.Approvals != nil {
+		c.poller.approvals = authorization.New(authorization.Config{
+			History:  cfg.Approvals,
+			Reviews:  cfg.Approvals,
+			Service:  approvalsService{c.poller},
+			Record:   c.poller.gate.lastHead.Authorized,
+			LastHead: c.poller.gate.lastHead.findEarlierRelease(),
+			Parallel: reader.Parallel,
+			Log:      cfg.Log,
+		})
 	}
 	return c
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -24,6 +25,15 @@ func CheckEnforcement(ctx context.Context, r RepositoryConfig, shard string) (co
 		return condition.Condition{}, err
 	}
 	return review.CheckEnforcement(ctx, gitHost, r.branch(), shard), nil
+}
+
+// ReadProtection asks the Git host what the branch's protection allows.
+func ReadProtection(ctx context.Context, r RepositoryConfig) (host.Protection, error) {
+	gitHost, err := openHost(r, nil, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return host.Protection{}, err
+	}
+	return gitHost.Protection(ctx, r.branch())
 }
 
 // CheckTeams returns what would keep the reviewers that the rules name from giving their approvals, one sentence for each problem.

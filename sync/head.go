@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reporting"
@@ -24,6 +25,17 @@ const (
 // savedHead is the last head that the service accepted. It outlives a restart.
 type savedHead struct {
 	Commit string `json:"commit"`
+	// IsChecked is set if the service that accepted it checks approvals before it applies a commit. Authorized is how far they reach.
+	IsChecked  bool                 `json:"checked,omitempty"`
+	Authorized authorization.Record `json:"authorized,omitzero"`
+}
+
+// findEarlierRelease returns the commit if a release that applied whatever was merged has accepted it, and otherwise "".
+func (h savedHead) findEarlierRelease() string {
+	if h.IsChecked {
+		return ""
+	}
+	return h.Commit
 }
 
 // A refusal is a head that is not applied because of its signature, and the reported cause.
@@ -100,6 +112,20 @@ func (g *headGate) saveHead(commit string) {
 	defer g.mu.Unlock()
 	g.refused = refusal{}
 	g.lastHead.Commit = commit
+	g.lastHead.IsChecked = true
+	g.save()
+}
+
+// saveAuthorized records how far the branch has its approvals.
+func (g *headGate) saveAuthorized(record authorization.Record) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.lastHead.Authorized = record
+	g.save()
+}
+
+// save writes the document, and logs a failure. The caller must hold g.mu.
+func (g *headGate) save() {
 	if err := g.cfg.LastHead.SaveBatched(&g.mu, func() any { return g.lastHead }); err != nil {
 		g.cfg.Log.Warn("cannot save the last accepted commit", "error", err)
 	}

@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/backups"
@@ -71,7 +72,7 @@ func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result re
 	case hasValidManifests && (accepted || isFirstEntry):
 		set.inventory[name] = inventoryEntry{
 			Location:      leader.LocationOf(t.cluster),
-			Commit:        t.commit,
+			Commit:        cmp.Or(t.hold.Commit, t.commit),
 			Unit:          managed.unit,
 			DriftSchedule: t.cluster.Policy.DriftSchedule,
 			InFlight:      inFlight,

@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/promotion"
@@ -26,6 +28,12 @@ type poller struct {
 	manifests *manifests.Reader
 	// repoManifests reads the manifests of the whole repository, to find the clusters outside Path.
 	repoManifests *manifests.Reader
+	// approvals is nil for a service that only plans.
+	approvals *authorization.Check
+
+	// headBook has the rules that the head has, and accepted what may be applied of it.
+	headBook promotion.Rulebook
+	accepted authorizedHead
 }
 
 // poll fetches the head of the branch, and returns the clusters whose manifests have changed. An error comes from Git.
@@ -63,6 +71,9 @@ func (p *poller) findUnreportedProblems() condition.Condition {
 	if why := p.cfg.Promotion.CurrentRulebook().InvalidReason(); why.IsSet() {
 		return why
 	}
+	if why := p.accepted.rulesHold; why.Who.IsPerson() {
+		return why
+	}
 
 	p.set.mu.Lock()
 	defer p.set.mu.Unlock()
@@ -86,9 +97,10 @@ func (p *poller) findUnreportedProblems() condition.Condition {
 // advanceHead makes a commit the controller's head, the commit that it applies, and returns the clusters that need a reconcile.
 // If the commit's signature is refused or it cannot be read, refused says why.
 func (p *poller) advanceHead(ctx context.Context, commit gitrepo.Commit) (changed []string, refused condition.Condition) {
+	isDue := p.approvals != nil && p.approvals.IsDue(ctx)
 	current := p.set.headHash()
 	if commit.Hash == current {
-		return p.rereadIfNeeded(ctx), condition.Condition{}
+		return p.rereadIfNeeded(ctx, isDue), condition.Condition{}
 	}
 
 	commit, refused = p.gate.admitHead(ctx, commit)
@@ -97,50 +109,63 @@ func (p *poller) advanceHead(ctx context.Context, commit gitrepo.Commit) (change
 		commit = p.gate.lastTrusted()
 	}
 	if commit.Hash == "" {
-		return p.rereadIfNeeded(ctx), refused
+		return p.rereadIfNeeded(ctx, isDue), refused
 	}
 
-	book, unreadable := p.readRules(ctx, commit)
-	if unreadable.IsSet() {
-		return nil, unreadable
+	book, err := p.cfg.Promotion.Read(commit.Hash)
+	if err != nil {
+		return nil, p.reporter.ReportUnreadableRules(ctx, commit.Hash, err)
 	}
-	changed, unreadable = p.acceptCommit(ctx, commit, book)
-	if unreadable.IsSet() {
-		return nil, unreadable
+
+	head, err := p.readAuthorized(ctx, commit.Hash, book)
+	if ctx.Err() != nil {
+		return nil, condition.Condition{} // templates whose expansion was interrupted are not invalid
 	}
-	return changed, refused
+	if err != nil {
+		p.reportRules(ctx, commit.Hash, authorizedHead{book: book})
+		return nil, p.reporter.ReportUnreadable(ctx, commit.Hash, err)
+	}
+
+	p.headBook = book
+	p.reportRules(ctx, commit.Hash, head)
+	return p.acceptCommit(ctx, commit, head), refused
 }
 
-// rereadIfNeeded reads the manifests of the current head again if kops could not be run on its templates. It returns the
-// clusters that need a reconcile.
-func (p *poller) rereadIfNeeded(ctx context.Context) []string {
+// rereadIfNeeded reads the current head again if kops could not be run on its templates, or if the check of its approvals is due. It
+// returns the clusters that need a reconcile.
+func (p *poller) rereadIfNeeded(ctx context.Context, isDue bool) []string {
 	p.set.mu.Lock()
-	head := p.set.head
+	commit := p.set.head
 	retry := false
 	for _, unit := range p.set.units {
 		retry = retry || unit.Retry
 	}
 	p.set.mu.Unlock()
-	if !retry || head.Hash == "" {
+	if commit.Hash == "" || (!retry && !isDue) {
 		return nil
 	}
 
-	changed, _ := p.acceptCommit(ctx, head, p.cfg.Promotion.CurrentRulebook()) // after a failure, the manifests stay invalid
-	return changed
+	head, err := p.readAuthorized(ctx, commit.Hash, p.headBook)
+	switch {
+	case ctx.Err() != nil:
+		return nil
+	case err != nil:
+		p.reporter.ReportUnreadable(ctx, commit.Hash, err) // the manifests stay as they were
+		return nil
+	case !retry && head.hasSameHolds(p.accepted):
+		return nil
+	}
+
+	commit.Previous = "" // what has changed since then is reported already
+	p.reportRules(ctx, commit.Hash, head)
+	return p.acceptCommit(ctx, commit, head)
 }
 
-// acceptCommit reads the manifests of a commit, reports their problems, and makes the commit the controller's head. It returns
-// the sorted names of the clusters that need a reconcile. If the commit cannot be read, it returns why instead.
-func (p *poller) acceptCommit(
-	ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook,
-) (changed []string, unreadable condition.Condition) {
-	units, unmanaged, err := p.readManifests(commit.Hash, book)
-	if ctx.Err() != nil {
-		return nil, condition.Condition{} // templates whose expansion was interrupted are not invalid
-	}
-	if err != nil {
-		return nil, p.reporter.ReportUnreadable(ctx, commit.Hash, err)
-	}
+// acceptCommit reports the problems of a commit's manifests, and makes it the controller's head. It returns the sorted names of the
+// clusters that need a reconcile.
+func (p *poller) acceptCommit(ctx context.Context, commit gitrepo.Commit, head authorizedHead) (changed []string) {
+	book, units := head.book, head.units
+	p.accepted = head
 
 	p.set.mu.Lock()
 	old := p.set.units
@@ -153,6 +178,7 @@ func (p *poller) acceptCommit(
 
 	p.set.mu.Lock()
 	members := p.set.clustersToManage(units)
+	p.set.applyHolds(members, head.holds)
 	p.set.mu.Unlock()
 	p.reporter.ReportManifests(ctx, commit.Hash, old, units)
 	p.reportRemovals(ctx, commit.Hash, old, units, members)
@@ -162,7 +188,7 @@ func (p *poller) acceptCommit(
 	changed = p.set.replaceClusters(units, members)
 	before := p.cfg.Promotion.CurrentRulebook()
 	p.set.units = units
-	unblocked := p.acceptRules(commit, book, unmanaged)
+	unblocked := p.acceptRules(commit, book, head.unmanaged)
 	changed = append(changed, unblocked...)
 	p.reporter.SetHead(commit.Hash, p.set.describeMembers(changed, before, book))
 	p.set.head = commit
@@ -170,7 +196,7 @@ func (p *poller) acceptCommit(
 
 	p.reporter.PostRollUp(ctx)
 	slices.Sort(changed)
-	return slices.Compact(changed), condition.Condition{}
+	return slices.Compact(changed)
 }
 
 // readManifests returns the units in the service's folder by path, and the clusters outside that folder.
@@ -179,6 +205,8 @@ func (p *poller) readManifests(commit string, book promotion.Rulebook) (map[stri
 	if err != nil {
 		return nil, nil, err
 	}
+	refuseUncovered(units, book.Rules)
+
 	unmanaged, err := p.readUnmanagedClusters(commit, book, units)
 	if err != nil {
 		return nil, nil, err
@@ -189,26 +217,26 @@ func (p *poller) readManifests(commit string, book promotion.Rulebook) (map[stri
 // enforcementTimeout bounds the question to the Git host whether it enforces approvals.
 const enforcementTimeout = 10 * time.Second
 
-// readRules reads the rules of a commit, and posts a status if they are invalid, have changed, or ask for approvals that may not be
-// enforced. If they cannot be read right now, it returns why. The caller must then not accept the commit yet.
-func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, condition.Condition) {
-	book, err := p.cfg.Promotion.Read(commit.Hash)
-	if err != nil {
-		return promotion.Rulebook{}, p.reporter.ReportUnreadableRules(ctx, commit.Hash, err)
-	}
+// reportRules posts a status if the rules of a commit are invalid, are not authorised, or have changed. Only then, and after a start, is
+// the Git host asked whether it enforces their approvals.
+func (p *poller) reportRules(ctx context.Context, commit string, head authorizedHead) {
+	book := head.book
 	for _, problem := range book.Problems {
 		p.cfg.Log.Error("the rules are invalid", "at", problem.String())
 	}
+	if head.rulesHold.IsSet() {
+		p.reporter.ReportHeldRules(ctx, commit, head.rulesHold)
+		return
+	}
 
+	isNew := book.Text != p.cfg.Promotion.CurrentRulebook().Text || p.accepted.rulesHold.IsSet()
 	var unenforced condition.Condition
-	if book.Rules.HasApprovals() {
+	if isNew && book.Rules.HasApprovals() {
 		limited, cancel := context.WithTimeout(ctx, enforcementTimeout)
 		unenforced = p.cfg.Backend.checkEnforcement(limited)
 		cancel()
 	}
-
-	p.reporter.ReportRules(ctx, commit.Hash, book, unenforced)
-	return book, condition.Condition{}
+	p.reporter.ReportRules(ctx, commit, book, isNew, unenforced)
 }
 
 // acceptRules gives the rules and the clusters of a newly read commit to the evaluator of quorate.yaml. It returns the clusters
@@ -216,7 +244,11 @@ func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotio
 func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unmanaged []promotion.Cluster) []string {
 	var clusters []promotion.Cluster
 	for name, managed := range p.set.clusters {
-		if managed.skipErr == nil {
+		// Later environments must not take the old manifests of a held cluster for a test of the head's.
+		if managed.hold.Reason.IsSet() {
+			path := cmp.Or(managed.want.File, manifests.Clusters(p.set.units)[name].File)
+			clusters = append(clusters, promotion.Cluster{Name: name, Path: path, ReadError: "its manifests are not known to have their approvals"})
+		} else if managed.skipErr == nil {
 			clusters = append(clusters, promotion.Cluster{
 				Name:          name,
 				Path:          managed.want.File,

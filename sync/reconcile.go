@@ -63,7 +63,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	// rollouts, which the leader may have ended since.
 	isCanceled := errors.Is(result.Err, context.Canceled)
 	if s.writesAuditLog() && !result.Status.WasCutShort(ctx) && !isCanceled {
-		r.rollouts.Update(ctx, cluster, t.commit, t.skipErr == nil, result.Status)
+		r.rollouts.Update(ctx, cluster, t.commit, t.hasHeadManifests(), result.Status)
 	}
 	result.Status.Operation.HaltedBy = r.rollouts.Tracker.FindHaltedCommit(result.Status)
 	if t.monitorOnly {
@@ -107,6 +107,7 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 		Cluster:       r.upgradeSteps.AddTo(t.cluster),
 		Commit:        t.commit,
 		Skip:          t.skipErr,
+		Hold:          t.hold.Reason,
 		EtcdCompacted: t.etcdCompacted,
 	}
 	if t.skipErr != nil && t.cluster.ConfigBase == "" {

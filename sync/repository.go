@@ -69,6 +69,9 @@ type repository struct {
 	runContext context.Context
 	// pauseChanged makes the service read immediately which clusters are paused.
 	pauseChanged chan struct{}
+	// polled ends with the first poll, which calls markPolled.
+	polled     context.Context
+	markPolled context.CancelFunc
 }
 
 // openRepository opens the repository and its state documents, without contacting the Git remote.
@@ -79,6 +82,7 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 		session:      session,
 		pauseChanged: make(chan struct{}, 1),
 	}
+	r.polled, r.markPolled = context.WithCancel(context.Background())
 	r.Git.Dir = filepath.Join(s.cfg.StateDir, "git")
 	r.Path = normalizePath(r.Path)
 
@@ -343,6 +347,8 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
 		Plan:            r.proposals.Plan,
+		Compare:         r.proposals.Compare,
+		Baseline:        r.baseline,
 		CheckManaged:    r.proposals.CheckManaged,
 		ListClusters:    r.promotion.ListClusters,
 		Owner:           r.ownerUnit,

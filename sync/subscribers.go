@@ -24,6 +24,8 @@ type subscriber interface {
 	// onHead is called when the controller moves to a new commit, its head, or the set of clusters changes. It gets the head, its
 	// manifests by path, and the names of the managed clusters.
 	onHead(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
+	// onBaseline is called when pull requests are to be compared with other manifests or rules than before.
+	onBaseline()
 	// onRemoved is called when a cluster is no longer managed. It must not call the controller.
 	onRemoved(cluster string)
 	// onResult is called after every reconcile, with its trigger.
@@ -32,6 +34,7 @@ type subscriber interface {
 
 // onPoll hands the result of a poll of Git to the statuses of the clusters, the UI and the listener.
 func (r *repository) onPoll(commit string, err error) {
+	r.markPolled()
 	r.publisher.SetPolled(err)
 	r.publisher.SetDamaged(r.session.ListDamaged())
 	if book := r.promotion.CurrentRulebook(); len(book.Problems) == 0 {
@@ -39,6 +42,8 @@ func (r *repository) onPoll(commit string, err error) {
 	}
 	r.service.cfg.Listeners.OnPoll(commit, err)
 }
+
+func (r *repository) onBaseline() { r.reviews.BaselineChanged() }
 
 // onVerdict publishes what is wrong with the head, and checks the receivers' environments against its rules.
 func (r *repository) onVerdict(ctx context.Context, verdict headVerdict) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -21,6 +22,8 @@ type task struct {
 	commit  string
 	// skipErr, if set, is why there are no manifests to plan.
 	skipErr error
+	// hold is set if cluster has the last authorised manifests, and not those of commit.
+	hold authorization.Hold
 	// monitorOnly is set if the cluster must not be locked or repaired.
 	monitorOnly bool
 	// accepted is the region and state store in the cluster's saved entry, which a commit that is not allowed to be applied does
@@ -32,6 +35,9 @@ type task struct {
 	etcdCompacted map[string]int64
 }
 
+// hasHeadManifests reports whether the task's manifests are those of its commit.
+func (t task) hasHeadManifests() bool { return t.skipErr == nil && !t.hold.Reason.IsSet() }
+
 // reconcileAndReport runs one reconcile of a cluster. It then posts the commit statuses, writes the audit log and schedules the
 // next reconcile.
 func (c *controller) reconcileAndReport(ctx context.Context, managed *managedCluster, reason schedule.Reason) {
@@ -42,6 +48,7 @@ func (c *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 		cluster:   managed.want,
 		commit:    c.set.head.Hash,
 		skipErr:   managed.skipErr,
+		hold:      managed.hold,
 		accepted:  entry.Location,
 		filesHash: managed.filesHash,
 	}
@@ -77,7 +84,7 @@ func (c *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 	// Maintenance comes second, because it can only move the next reconcile forward.
 	c.scheduleNext(managed, want.Name, result)
 	c.trackMaintenance(managed, want, result)
-	if t.skipErr == nil {
+	if t.hasHeadManifests() {
 		c.recordProgress(ctx, commit, want, result)
 	}
 

@@ -28,7 +28,14 @@ func (r *repository) run(ctx context.Context) {
 	tasks.Go(func() { r.outbox.Run(ctx) })
 	tasks.Go(func() { r.awaitReadiness(ctx) })
 	tasks.Go(func() { r.audit.Watch(ctx, r.service.elector.IsDeposed) })
-	tasks.Go(func() { r.reviews.Run(ctx) })
+	tasks.Go(func() {
+		// Before the first poll, a pull request that releases a hold would seem to do less, and lose its approvals.
+		select {
+		case <-r.polled.Done():
+		case <-ctx.Done():
+		}
+		r.reviews.Run(ctx)
+	})
 	r.runController(ctx)
 
 	tasks.Wait()
@@ -39,6 +46,11 @@ func (r *repository) run(ctx context.Context) {
 func (r *repository) runController(ctx context.Context) {
 	s := r.service
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.DescribeRef(), "path", r.Path)
+
+	var approvals approvalsBackend
+	if !s.cfg.PlanOnly {
+		approvals = repositoryApprovals{History: r.git, Reviews: r.reviews, repo: r}
+	}
 
 	ctrl := newController(controllerConfig{
 		Repository: r.git,
@@ -52,6 +64,7 @@ func (r *repository) runController(ctx context.Context) {
 		Schedule:   r.schedule,
 		Queue:      queue.New(s.cfg.Parallel),
 		Backend:    r,
+		Approvals:  approvals,
 		Poster:     r.newPoster(),
 		Posted:     r.spool,
 		Auditor:    r.newAuditRecorder(),

@@ -40,6 +40,8 @@ type Worker struct {
 	InRollout bool
 	// Unreplaced is set if the group launches no successor for it. Surplus is also set if that is because the group shrinks.
 	Unreplaced, Surplus bool
+	// IsEarly is set if its termination now would make Auto Scaling rebalance the zones.
+	IsEarly bool
 
 	// MustReturn is set if the node returns to service, and Stall if that is because the work has made no progress in time.
 	MustReturn bool
@@ -180,6 +182,9 @@ func (w Worker) nextToTerminate() Decision {
 	// may need the node's successor.
 	if w.Surplus && w.EvictedPods.IsSet() {
 		return Decision{Wait: w.EvictedPods}
+	}
+	if w.IsEarly && !w.Surplus {
+		return Decision{Wait: condition.Of(condition.LargerZoneFirst, "instance", w.ID)}
 	}
 	return Decision{Verb: Terminate}
 }

@@ -106,3 +106,28 @@ func SelectUnreplaced(group Group, ending []string) (ids []string) {
 	}
 	return ids
 }
+
+// SelectEarly returns those of the unreplaced instances that must wait for an old one in a larger zone, which is still being drained.
+//
+// Say the zones have 5 instances each, and both old ones in zone a are empty while those in b and c wait five minutes for a load
+// balancer. With 3, 5 and 5, Auto Scaling would launch an instance in a, find all others protected, terminate it, and begin again.
+func SelectEarly(group Group, unreplaced []string) (ids []string) {
+	state := newGroupState(group)
+	perZone := state.perZone
+
+	ending := slices.DeleteFunc(slices.Clone(state.old), func(inst Instance) bool { return !slices.Contains(unreplaced, inst.ID) })
+	for len(ending) > 0 {
+		next := slices.MaxFunc(ending, func(a, b Instance) int { return cmp.Compare(perZone[a.Zone], perZone[b.Zone]) })
+		ending = slices.DeleteFunc(ending, func(inst Instance) bool { return inst.ID == next.ID })
+
+		goesFirst := func(inst Instance) bool {
+			return inst.Draining && !inst.Blocked && perZone[inst.Zone] > perZone[next.Zone]
+		}
+		if next.Ready && slices.ContainsFunc(state.listDue(unreplaced), goesFirst) {
+			ids = append(ids, next.ID)
+			continue
+		}
+		perZone[next.Zone]--
+	}
+	return ids
+}

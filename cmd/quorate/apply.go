@@ -48,8 +48,9 @@ rollout and the correction of reported drift each need the ID that the plan
 prints, in --confirm or in quorate.dev/confirm.
 
 If a service manages the cluster, the command waits until that is idle, and its
-changes reach the audit log. A clone that lacks the service's commit needs the
-ID that the command prints, in --confirm.
+changes reach the audit log. A clone that lacks the service's commit, and a
+commit that lacks its approvals, each need the ID that the command prints, in
+--confirm.
 
 Stopping it at any point loses nothing: run it again to continue. Exits %d on
 success, and %d if a step failed, a change is forbidden, or there was no progress
@@ -97,11 +98,11 @@ type applyOptions struct {
 	progressDeadline time.Duration
 }
 
-// planConfirmations returns the IDs in --confirm that are for the plan. [localChange.checkServiceCommit] uses the others.
+// planConfirmations returns the IDs in --confirm that are for the plan. [localChange] uses the others.
 func (o applyOptions) planConfirmations() []string {
 	return slices.DeleteFunc(slices.Clone(o.confirmed), func(id string) bool {
 		action, _ := confirm.ActionOf(id)
-		return action == confirm.ApplyStale
+		return action == confirm.ApplyStale || action == confirm.ApplyUnapproved
 	})
 }
 
@@ -202,6 +203,9 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, warnings
 
 	return change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
 		a.audit = log
+		if err := change.releaseHold(ctx, log); err != nil {
+			return err
+		}
 		return a.converge(ctx, session, cluster)
 	})
 }

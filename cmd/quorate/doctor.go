@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/bundle"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/view/findings"
 )
@@ -171,6 +172,7 @@ func (o *doctorOptions) diagnoseCluster(ctx context.Context, cmd *cobra.Command,
 	}
 	if nearest.HasApprovals() {
 		report.Findings = append(report.Findings, o.checkApprovals(ctx))
+		report.Findings = append(report.Findings, o.checkProtection(ctx)...)
 		report.Findings = append(report.Findings, o.checkTeams(ctx, nearest.Rules)...)
 	}
 
@@ -206,7 +208,7 @@ func (o *doctorOptions) checkNotes(ctx context.Context) findings.Finding {
 	return findings.Finding{Check: "audit-log", Severity: findings.OK, Message: "the Git host accepts Quorate's notes"}
 }
 
-// checkApprovals checks that the Git host enforces the approvals. Quorate itself applies whatever is merged.
+// checkApprovals checks that the Git host refuses a merge without its approvals, which would block its clusters.
 func (o *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 	finding := findings.Finding{Check: "approvals", Severity: findings.Warning}
 	if o.repository.Git.URL == "" {
@@ -234,6 +236,39 @@ func (o *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 	finding.Message = why.Cause()
 	finding.Action = why.Remedy() + "; see https://github.com/quorate/quorate/blob/main/docs/how-to/require-approvals.md"
 	return finding
+}
+
+// checkProtection says what else the branch allows. Each is a way for a commit to arrive that its status was not posted for.
+func (o *doctorOptions) checkProtection(ctx context.Context) (all []findings.Finding) {
+	if o.repository.Git.URL == "" {
+		return nil
+	}
+
+	protection, err := sync.ReadProtection(ctx, o.repository)
+	if err != nil {
+		return []findings.Finding{{Check: "protection", Severity: findings.Warning, Message: err.Error(), Action: "check the token"}}
+	}
+
+	for _, way := range []struct {
+		setting      host.Setting
+		what, action string
+	}{
+		{protection.Pushes, "direct pushes", "allow only pull requests"},
+		{protection.OutdatedMerges, "merges of outdated branches", "require branches to be up to date"},
+		{protection.Rebases, "rebase merges", "allow only merge commits or squashing"},
+	} {
+		finding := findings.Finding{Check: "protection", Severity: findings.Warning, Action: way.action}
+		switch way.setting {
+		case host.Forbidden:
+			finding = findings.Finding{Check: "protection", Severity: findings.OK, Message: "the branch forbids " + way.what + ", unless a user may bypass that"}
+		case host.Allowed:
+			finding.Message = "the branch allows " + way.what + "; one that brings a change without its approvals blocks its cluster"
+		case host.Hidden:
+			finding.Message = "the token cannot see whether the branch allows " + way.what
+		}
+		all = append(all, finding)
+	}
+	return all
 }
 
 // checkTeams checks that the reviewers whom the rules name can give their approvals.

@@ -15,14 +15,14 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// checkRules returns the problems of quorate.yaml files: invalid rules, and environments that match none of the clusters.
+// checkRules returns the problems of quorate.yaml files: invalid rules, and clusters that are in no environment.
 func checkRules(files []gitrepo.File, clusters []desired.Cluster) []desired.Problem {
 	var problems []desired.Problem
 	for _, file := range files {
 		parsed, invalid := rules.Read(file.Data)
-		unmatched := parsed.FindUnmatchedEnvironments(manifestsBelow(filepath.Dir(file.Path), clusters))
+		uncovered := parsed.FindUncovered(manifestsBelow(filepath.Dir(file.Path), clusters))
 
-		for _, problem := range slices.Concat(invalid, unmatched) {
+		for _, problem := range slices.Concat(invalid, uncovered) {
 			if problem.File == rules.File { // package rules does not know where the file is
 				problem.File = file.Path
 			}

@@ -1,4 +1,4 @@
-// Package manifest decodes the manifests of a cluster without a schema, to compare two versions of them. Start with [Parse].
+// Package manifest decodes the manifests of a cluster without a schema, to compare two versions of them. Start with [Parse] and [Edits].
 package manifest
 
 import (
@@ -6,13 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/yamldoc"
 )
@@ -120,47 +117,6 @@ func GroupKind(object map[string]any) string {
 func Title(object map[string]any) string {
 	name := strings.TrimPrefix(yamldoc.String(object, "metadata", "namespace")+"/"+yamldoc.String(object, "metadata", "name"), "/")
 	return strings.TrimSpace(yamldoc.String(object, "kind") + " " + name)
-}
-
-// DigestEdits returns the hex SHA-256 of the fields that differ between two versions of the manifests, with their old and new values.
-// It stays the same if another commit changes other fields of both. It is empty if nothing differs.
-func DigestEdits(before, after Set) string {
-	text := appendEdits(nil, nil, Parse(before).asMap(), Parse(after).asMap())
-	if len(text) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%x", sha256.Sum256(text))
-}
-
-// asMap returns all documents under keys that do not collide.
-func (m Parsed) asMap() map[string]any {
-	all := map[string]any{KindCluster: m.Cluster}
-	for name, group := range m.Groups {
-		all[KindGroup+" "+name] = group
-	}
-	for key, object := range m.Objects {
-		all["object "+key] = object
-	}
-	return all
-}
-
-// appendEdits adds a line for each edit at path or below it. Unlike the audit log, it hides and shortens no value. A list is one value,
-// because its order can matter.
-func appendEdits(text []byte, path []string, before, after any) []byte {
-	if reflect.DeepEqual(before, after) {
-		return text
-	}
-
-	oldFields, wasMap := before.(map[string]any)
-	newFields, isMap := after.(map[string]any)
-	if !wasMap || !isMap {
-		return fmt.Appendf(text, "%q %#v %#v\n", path, before, after) // fmt prints maps in key order
-	}
-
-	for _, key := range lists.UnionKeys(oldFields, newFields) {
-		text = appendEdits(text, append(slices.Clip(path), key), oldFields[key], newFields[key])
-	}
-	return text
 }
 
 // FindEdited returns the state store paths ("config", "instancegroup/NAME") of the manifests whose spec differs from the

@@ -16,15 +16,16 @@ type Commit struct {
 	Topology  topology.Topology
 	Manifests manifest.Set
 	// Policy has the settings that the manifests give, and no observations.
-	Policy diff.Policy
+	Policy       diff.Policy
+	Instructions diff.Instructions
 }
 
 // BetweenCommits returns the plan from base to merged, as if base were applied and each group had its maxSize of nodes. It is what a
-// pull request needs approvals for, and must not be applied. peers are the clusters that a new one is compared with.
+// pull request needs approvals for, and must not be applied.
 //
 // Nothing from AWS enters. Otherwise a change that waits would hide another: while a scale-down from three workers to two waits for a
 // window, one to zero would terminate "the same" workers.
-func BetweenCommits(base, merged Commit, peers []manifest.Set) diff.Plan {
+func BetweenCommits(base, merged Commit) diff.Plan {
 	instances := launchInstances(base.Topology)
 	if merged.Topology.Len() == 0 {
 		return diff.Teardown(base.Topology, instances)
@@ -47,7 +48,8 @@ func BetweenCommits(base, merged Commit, peers []manifest.Set) diff.Plan {
 	}
 
 	plan.RecordRelaxedSettings(merged.Topology, merged.Policy.Rolling, base.Policy.Rolling)
-	plan.ClassifySecurity(base.Manifests, merged.Manifests, peers...)
+	plan.RecordInstructions(base.Topology, base.Instructions, merged.Instructions)
+	plan.ClassifySecurity(base.Manifests, merged.Manifests)
 	return plan
 }
 

@@ -69,7 +69,7 @@ func listKeptChannels(plan *diff.Plan) {
 	config := plan.Change(diff.ClusterManifestRef)
 	for _, url := range lists.Subtract(listOwnChannels(config.Have), listOwnChannels(config.Want)) {
 		plan.Kept = append(plan.Kept, diff.Kept{
-			Ref:    topology.Ref{Kind: topology.KindAddon, Name: redact.Text(url)},
+			Ref:    topology.Ref{Kind: topology.KindAddon, Name: redact.URL(url)},
 			Reason: "kops never uninstalls the addons of a channel, so they keep running; run kubectl delete -f with each of its manifests",
 		})
 	}

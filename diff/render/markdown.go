@@ -114,12 +114,15 @@ func fenceDiff(lines string) string {
 	return "```diff\n" + lines + "```\n"
 }
 
-// securityDiff formats the findings as diff lines, with their complete values.
+// securityDiff formats the findings as diff lines.
 func securityDiff(findings []security.Finding) string {
 	b := &strings.Builder{}
 	for _, f := range findings {
 		fmt.Fprintf(b, "@@ %s: %s @@\n", printable.Line(f.Category), printable.Line(f.Summary))
 		writeDiff(b, f.Path, f.Before, f.After)
+		if f.At != "" {
+			fmt.Fprintf(b, "# read what is not shown at %s\n", printable.Line(f.At))
+		}
 	}
 	return b.String()
 }

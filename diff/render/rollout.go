@@ -134,7 +134,7 @@ func (p Pace) String() string {
 	if p.SlowStart {
 		text := "slow start, from 1 to " + printable.Count(p.Surge, "extra instance") + " at a time, " + printable.Count(p.Batches, "batch", "batches")
 		if p.HourlyCost > 0 {
-			text += fmt.Sprintf(", for up to %.2f %s an hour", p.HourlyCost, p.Currency)
+			text += fmt.Sprintf(", the largest for %.2f %s an hour", p.HourlyCost, p.Currency)
 		}
 		return text
 	}

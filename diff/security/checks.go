@@ -24,7 +24,7 @@ import (
 // field.
 func unlessOneOf(safe ...any) func(fieldEdit) string {
 	return func(e fieldEdit) string {
-		if yamldoc.Contains(safe, e.after) {
+		if yamldoc.Contains(safe, e.New) {
 			return ""
 		}
 		return e.describe()
@@ -38,7 +38,7 @@ func addsItems(e fieldEdit) string {
 		return ""
 	}
 	if name, ok := added[0].(string); ok && len(added) == 1 {
-		return strings.TrimPrefix(joinPath(e.path), "spec.") + " gains " + redact.Text(name)
+		return strings.TrimPrefix(joinPath(e.Path), "spec.") + " gains " + redact.Text(e.Path, name)
 	}
 	return e.describe()
 }
@@ -50,7 +50,7 @@ func addsEntries(e fieldEdit) string {
 		return strings.Fields(strings.ReplaceAll(text, ",", " "))
 	}
 
-	if added := lists.Subtract(entries(e.after), entries(e.before)); len(added) > 0 {
+	if added := lists.Subtract(entries(e.New), entries(e.Old)); len(added) > 0 {
 		return e.describe()
 	}
 	return ""
@@ -62,7 +62,7 @@ func opensToNewSources(subject string) func(fieldEdit) string {
 	return func(e fieldEdit) string {
 		var sources []string
 		for _, item := range e.addedItems() {
-			if source := fmt.Sprint(item); !isWithinAny(source, yamldoc.AsList(e.before)) {
+			if source := fmt.Sprint(item); !isWithinAny(source, yamldoc.AsList(e.Old)) {
 				sources = append(sources, source)
 			}
 		}
@@ -88,14 +88,14 @@ func isWithinAny(source string, ranges []any) bool {
 // makesSubnetPublic returns a summary if an existing subnet changes to any type but Private. New subnets are not reported,
 // because joinsPublicSubnet reports the groups that use them.
 func makesSubnetPublic(e fieldEdit) string {
-	if e.before == nil || e.after == "Private" {
+	if e.Old == nil || e.New == "Private" {
 		return ""
 	}
 	return e.describe()
 }
 
 // joinsPublicSubnet returns a summary if a group is placed in a public subnet. It returns "" if the group was already in a
-// public subnet, or if it is new and is compared with an existing group that is.
+// public subnet, or copies a group that is.
 func joinsPublicSubnet(e fieldEdit) string {
 	findPublicSubnet := func(m manifest.Parsed, names any) string {
 		for _, subnet := range yamldoc.AsList(yamldoc.Value(m.Cluster, "spec", "subnets")) {
@@ -108,7 +108,7 @@ func joinsPublicSubnet(e fieldEdit) string {
 		return ""
 	}
 
-	if subnet := findPublicSubnet(e.want, e.after); subnet != "" && findPublicSubnet(e.have, e.before) == "" {
+	if subnet := findPublicSubnet(e.want, e.New); subnet != "" && findPublicSubnet(e.have, e.Old) == "" {
 		return "Nodes of " + e.owner + " are placed in the public subnet " + subnet
 	}
 	return ""
@@ -117,7 +117,7 @@ func joinsPublicSubnet(e fieldEdit) string {
 // disablesRBAC returns a summary unless spec.authorization becomes exactly RBAC. Without spec.authorization, kops allows every
 // request.
 func disablesRBAC(e fieldEdit) string {
-	if reflect.DeepEqual(e.after, map[string]any{"rbac": map[string]any{}}) {
+	if reflect.DeepEqual(e.New, map[string]any{"rbac": map[string]any{}}) {
 		return ""
 	}
 	return "RBAC is switched off: every authenticated user may do everything"
@@ -129,7 +129,7 @@ func addsUnencryptedVolume(e fieldEdit) string {
 	for _, volume := range e.addedItems() {
 		key := yamldoc.Value(volume, "key")
 		encrypted := yamldoc.Value(volume, "encrypted")
-		sameEncryption := slices.ContainsFunc(yamldoc.AsList(e.before), func(old any) bool {
+		sameEncryption := slices.ContainsFunc(yamldoc.AsList(e.Old), func(old any) bool {
 			isSameDevice := yamldoc.String(old, "device") == yamldoc.String(volume, "device")
 			hasSameKey := reflect.DeepEqual(yamldoc.Value(old, "key"), key)
 			return isSameDevice && hasSameKey && reflect.DeepEqual(yamldoc.Value(old, "encrypted"), encrypted)
@@ -143,21 +143,16 @@ func addsUnencryptedVolume(e fieldEdit) string {
 	return ""
 }
 
-// usesNewImage returns a summary of an image change. It returns "" for a new group whose image the cluster already runs.
+// usesNewImage returns a summary of an image change.
 func usesNewImage(e fieldEdit) string {
-	for _, group := range e.have.Groups {
-		if e.isNew && reflect.DeepEqual(yamldoc.Value(group, "spec", "image"), e.after) {
-			return ""
-		}
-	}
-	if e.after == nil {
+	if e.New == nil {
 		return e.describe()
 	}
 
 	// The summary leaves out the group, so that one image in several groups is one warning. A long image name loses its
 	// middle, because it begins with the owner and ends with the version.
 	const head, tail = 20, 52
-	image := []rune(fmt.Sprint(e.after))
+	image := []rune(fmt.Sprint(e.New))
 	if len(image) > head+tail+1 {
 		image = slices.Concat(image[:head], []rune{'…'}, image[len(image)-tail:])
 	}
@@ -166,16 +161,16 @@ func usesNewImage(e fieldEdit) string {
 
 // changesRestrictedLabel returns a summary of any edit of a node label, or of the tag that stands for it.
 func changesRestrictedLabel(e fieldEdit) string {
-	label := strings.TrimPrefix(e.path[len(e.path)-1], topology.TagLabelPrefix)
+	label := strings.TrimPrefix(e.Path[len(e.Path)-1], topology.TagLabelPrefix)
 	nodes := "All nodes"
 	if e.owner != "" {
 		nodes = "Nodes of " + e.owner
 	}
 
-	if e.after == nil {
+	if e.New == nil {
 		return nodes + " lose the label " + label
 	}
-	return fmt.Sprintf("%s get the label %s=%v", nodes, label, e.after)
+	return fmt.Sprintf("%s get the label %s=%v", nodes, label, e.New)
 }
 
 // etcdTuning matches the environment variables that only tune etcd or its backups.
@@ -185,7 +180,7 @@ var etcdTuning = regexp.MustCompile(`^ETCD_(QUOTA_BACKEND_BYTES|AUTO_COMPACTION_
 // setsUnknownEtcdVariable returns a summary if an environment variable changes that is not known to only tune etcd. Other
 // variables can disable etcd's client authentication.
 func setsUnknownEtcdVariable(e fieldEdit) string {
-	reversed := fieldEdit{before: e.after, after: e.before}
+	reversed := fieldEdit{Edit: manifest.Edit{Old: e.New, New: e.Old}}
 	edited := slices.Concat(e.addedItems(), reversed.addedItems())
 
 	onlyTunes := func(variable any) bool { return etcdTuning.MatchString(yamldoc.String(variable, "name")) }
@@ -198,10 +193,10 @@ func setsUnknownEtcdVariable(e fieldEdit) string {
 // widensPolicy returns a summary if the IAM statements of a role allow something new, no longer deny something, or cannot be
 // analyzed. Otherwise it returns "".
 func widensPolicy(e fieldEdit) string {
-	role := "The IAM role " + e.path[len(e.path)-1]
-	have, haveOK := readStatements(e.before)
-	want, wantOK := readStatements(e.after)
-	if !wantOK || (!haveOK && e.after != nil) {
+	role := "The IAM role " + e.Path[len(e.Path)-1]
+	have, haveOK := readStatements(e.Old)
+	want, wantOK := readStatements(e.New)
+	if !wantOK || (!haveOK && e.New != nil) {
 		return role + " gets other policy statements"
 	}
 

@@ -2,7 +2,6 @@ package security
 
 import (
 	"cmp"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/diff/manifest"
-	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/yamldoc"
@@ -24,24 +22,15 @@ type classifier struct {
 	title string
 	// owner is the name of the instance group, or empty for other documents.
 	owner string
-	// isNew is set if the document did not exist before, so a field that it lacks does not count as removed.
-	isNew bool
-	// newCluster is set if the whole cluster is new.
-	newCluster bool
-	// onlyWeakened leaves out a field that merely has another value, as the names and stores of two clusters do.
-	onlyWeakened bool
+	// isNewCluster limits the findings to what the cluster opens. That it is new is a finding already.
+	isNewCluster bool
 
 	have, want manifest.Parsed
 }
 
 func (c classifier) classifyDocument(before, after map[string]any) []Finding {
-	root := fieldEdit{classifier: c, before: before, after: after}
+	root := fieldEdit{classifier: c, Edit: manifest.Edit{Old: before, New: after}}
 	findings := root.classify(fieldRule{category: unclassified})
-
-	// kops encodes addon objects as they are, so any text in them stays in its place.
-	if !slices.Contains(kopsKinds, c.kind) {
-		return findings
-	}
 
 	reported := map[string]bool{}
 	for _, finding := range findings {
@@ -50,37 +39,34 @@ func (c classifier) classifyDocument(before, after map[string]any) []Finding {
 	return append(findings, root.findInjections(reported)...)
 }
 
-// A fieldEdit is a field whose value differs. before is nil if the field is added, and after is nil if it is removed.
+// A fieldEdit is an edit of one document.
 type fieldEdit struct {
 	classifier
-	path          []string
-	before, after any
+	manifest.Edit
 }
 
 // classify returns the findings for the field and everything below it. Each field uses its own rule if it has one, and
 // otherwise the rule of its parent, which is the argument.
 func (e fieldEdit) classify(rule fieldRule) []Finding {
-	isUnsetInNewDocument := e.isNew && e.after == nil
-	if isUnsetInNewDocument || reflect.DeepEqual(e.before, e.after) {
+	if reflect.DeepEqual(e.Old, e.New) {
 		return nil
 	}
 
-	own, found, hasChildRules := findRule(e.kind, e.path)
+	own, found, hasChildRules := findRule(e.kind, e.Path)
 	if found {
 		rule = own
 	}
 
 	flagsEveryEdit := rule.check == nil && rule.category != harmless
-	if before, after, ok := e.children(); ok && (hasChildRules || flagsEveryEdit) {
+	if parts, isSplit := e.parts(); isSplit && (hasChildRules || flagsEveryEdit) {
 		var findings []Finding
-		for _, key := range lists.UnionKeys(before, after) {
-			child := e.child(key, before, after)
-			findings = append(findings, child.classify(rule)...)
+		for _, part := range parts {
+			findings = append(findings, part.classify(rule)...)
 		}
 		return findings
 	}
 
-	hasValue := !yamldoc.IsEmpty(e.before) || !yamldoc.IsEmpty(e.after)
+	hasValue := !yamldoc.IsEmpty(e.Old) || !yamldoc.IsEmpty(e.New)
 	if hasChildRules && hasValue { // the value has no children to which those rules could be applied
 		rule = fieldRule{category: unclassified}
 	}
@@ -89,14 +75,7 @@ func (e fieldEdit) classify(rule fieldRule) []Finding {
 
 // toFindings applies the rule to the edit as a whole, and returns one finding or none.
 func (e fieldEdit) toFindings(rule fieldRule) []Finding {
-	if rule.category == harmless {
-		return nil
-	}
-	if e.newCluster && isExpectedInNewCluster(rule.category, e.path) {
-		return nil
-	}
-
-	if e.onlyWeakened && e.after != nil && rule.check == nil {
+	if rule.category == harmless || (e.isNewCluster && !e.mayOpen(rule)) {
 		return nil
 	}
 
@@ -111,47 +90,41 @@ func (e fieldEdit) toFindings(rule fieldRule) []Finding {
 	return []Finding{e.newFinding(rule.category, summary)}
 }
 
+// mayOpen reports whether a field is worth listing for a new cluster. Each has a network, stores, roles and an image, which would crowd
+// "SSH is opened to 0.0.0.0/0" out of the comment.
+func (e fieldEdit) mayOpen(rule fieldRule) bool {
+	if slices.Contains([]string{"spec.role", "spec.channel", "spec.image"}, joinPath(e.Path)) {
+		return false
+	}
+	return slices.Contains([]string{IAMAccess, Authentication, CodeOnNodes}, rule.category) || (rule.category == NetworkAccess && rule.check != nil)
+}
+
 func (e fieldEdit) newFinding(category, summary string) Finding {
 	return Finding{
 		Category: category,
 		Summary:  summary,
 		Path:     e.location(),
-		Before:   redact.YAML(e.path, e.before),
-		After:    redact.YAML(e.path, e.after),
+		Before:   redact.YAML(e.Path, e.Old),
+		After:    redact.YAML(e.Path, e.New),
 	}
 }
 
 // location returns the [Finding.Path] of the field.
-func (e fieldEdit) location() string { return e.title + " " + joinPath(e.path) }
-
-// child returns the edit of one of the [fieldEdit.children].
-func (e fieldEdit) child(key string, before, after map[string]any) fieldEdit {
-	return fieldEdit{
-		classifier: e.classifier,
-		path:       append(slices.Clone(e.path), key),
-		before:     before[key],
-		after:      after[key],
-	}
-}
+func (e fieldEdit) location() string { return e.title + " " + joinPath(e.Path) }
 
 // listsByName are the lists whose items the rules address by name. Removing an item from one of them is harmless.
-var listsByName = []string{"subnets", "etcdClusters", "etcdMembers", "containers"}
+var listsByName = []string{"subnets", "etcdClusters", "etcdMembers"}
 
-// children returns the fields of both values by name, or their items if the field is one of [listsByName]. ok is false if the
-// values cannot be split, or have no children.
-func (e fieldEdit) children() (before, after map[string]any, ok bool) {
-	before, beforeOK := e.splitValue(e.before)
-	after, afterOK := e.splitValue(e.after)
-	if !beforeOK || !afterOK || len(before)+len(after) == 0 {
-		return nil, nil, false
+// parts returns the edits of the field's own fields, or of its items if it is one of [listsByName].
+func (e fieldEdit) parts() (parts []fieldEdit, isSplit bool) {
+	edits, isSplit := e.Parts(e.splitValue)
+	_, isList := e.New.([]any)
+	for _, edit := range edits {
+		if isRemovedItem := isList && e.isNamedList() && edit.New == nil; !isRemovedItem {
+			parts = append(parts, fieldEdit{classifier: e.classifier, Edit: edit})
+		}
 	}
-
-	if _, isList := e.after.([]any); isList && e.isNamedList() {
-		// Ignore the items that were removed.
-		before = maps.Clone(before)
-		maps.DeleteFunc(before, func(name string, _ any) bool { return after[name] == nil })
-	}
-	return before, after, true
+	return parts, isSplit
 }
 
 // splitValue returns the children of one of the edit's values by name. It returns false if the value must be compared as a whole.
@@ -171,12 +144,12 @@ func (e fieldEdit) splitValue(value any) (map[string]any, bool) {
 }
 
 func (e fieldEdit) isNamedList() bool {
-	return len(e.path) > 0 && slices.Contains(listsByName, e.path[len(e.path)-1])
+	return len(e.Path) > 0 && slices.Contains(listsByName, e.Path[len(e.Path)-1])
 }
 
 // subject names the field in a summary: "kubelet.maxPods of nodes".
 func (e fieldEdit) subject() string {
-	subject := strings.TrimPrefix(joinPath(e.path), "spec.")
+	subject := strings.TrimPrefix(joinPath(e.Path), "spec.")
 	if name, ok := strings.CutPrefix(subject, "metadata.annotations["); ok {
 		subject = strings.TrimSuffix(name, "]")
 	}
@@ -189,24 +162,24 @@ func (e fieldEdit) subject() string {
 // describe returns the default summary of an edit, such as "sshKeyName is set to admin".
 func (e fieldEdit) describe() string {
 	subject := e.subject()
-	value := redact.YAML(e.path, e.after)
-	isOneLine := !yamldoc.IsCollection(e.after) && !strings.Contains(value, "\n") && !strings.Contains(value, redact.Placeholder)
+	value := redact.YAML(e.Path, e.New)
+	isOneLine := !yamldoc.IsCollection(e.New) && !strings.Contains(value, "\n") && !strings.Contains(value, redact.Hidden)
 	fitsSummary := len(subject)+len(value) < maxSummary-len(" is set to ")
 	switch {
-	case e.after == nil:
+	case e.New == nil:
 		return subject + " is removed"
 	case isOneLine && fitsSummary:
 		return subject + " is set to " + cmp.Or(value, `""`)
-	case e.before == nil || e.isNew:
+	case e.Old == nil:
 		return subject + " is added"
 	}
 	return subject + " is changed"
 }
 
-// addedItems returns the list items that are in e.after but not in e.before.
+// addedItems returns the list items that are in e.New but not in e.Old.
 func (e fieldEdit) addedItems() []any {
-	return slices.DeleteFunc(slices.Clone(yamldoc.AsList(e.after)), func(item any) bool {
-		return item == nil || yamldoc.Contains(yamldoc.AsList(e.before), item)
+	return slices.DeleteFunc(slices.Clone(yamldoc.AsList(e.New)), func(item any) bool {
+		return item == nil || yamldoc.Contains(yamldoc.AsList(e.Old), item)
 	})
 }
 

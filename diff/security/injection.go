@@ -132,13 +132,13 @@ func findFormat(kind string, path []string) textFormat {
 // findInjections returns a finding for each new key or value, in the field or below it, that is not plain. It skips the fields
 // whose location is already reported, because their findings show the whole value.
 func (e fieldEdit) findInjections(reported map[string]bool) []Finding {
-	if reflect.DeepEqual(e.before, e.after) {
+	if reflect.DeepEqual(e.Old, e.New) {
 		return nil
 	}
 
-	format := findFormat(e.kind, e.path)
-	before, after, hasChildren := e.children()
-	if !hasChildren {
+	format := findFormat(e.kind, e.Path)
+	parts, isSplit := e.parts()
+	if !isSplit {
 		if syntax := format.findSyntax(e.addedItems()); syntax != "" {
 			return []Finding{e.newInjection(syntax)}
 		}
@@ -146,14 +146,12 @@ func (e fieldEdit) findInjections(reported map[string]bool) []Finding {
 	}
 
 	var findings []Finding
-	for _, key := range slices.Sorted(maps.Keys(after)) {
-		child := e.child(key, before, after)
-		if reported[child.location()] {
+	for _, child := range parts {
+		if child.New == nil || reported[child.location()] {
 			continue
 		}
 
-		_, existed := before[key]
-		if syntax := format.findSyntaxInKey(key); syntax != "" && !existed {
+		if syntax := format.findSyntaxInKey(child.Path[len(child.Path)-1]); syntax != "" && child.Old == nil {
 			findings = append(findings, child.newInjection(syntax))
 			continue
 		}

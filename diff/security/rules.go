@@ -1,14 +1,9 @@
 package security
 
-import (
-	"slices"
-
-	"github.com/quorate/quorate/diff/manifest"
-)
+import "github.com/quorate/quorate/diff/manifest"
 
 // A fieldRule classifies a set of fields, including everything nested below them.
 type fieldRule struct {
-	// kinds are those of kops, or for addon objects the API group and kind, as in "apps/Deployment".
 	kinds []string
 	// In a path, {a,b} expands to each alternative, and * matches any text within one key or list item name. A key that contains
 	// dots is written in brackets.
@@ -18,10 +13,7 @@ type fieldRule struct {
 	check func(fieldEdit) string
 }
 
-var (
-	kopsKinds     = []string{manifest.KindCluster, manifest.KindGroup}
-	workloadKinds = []string{"apps/Deployment", "apps/StatefulSet", "apps/DaemonSet"}
-)
+var kopsKinds = []string{manifest.KindCluster, manifest.KindGroup}
 
 // Parts of paths that several rules share.
 const (
@@ -415,51 +407,4 @@ var fieldRules = []fieldRule{
 		},
 		category: harmless,
 	},
-
-	// Addon objects. An object with a finding in any field is reported whole; see classifyObjects.
-	{
-		kinds: workloadKinds,
-		paths: []string{
-			"metadata.labels",
-			"spec.{replicas,minReadySeconds,revisionHistoryLimit,strategy,updateStrategy}",
-			"spec.template.spec.containers.*.resources",
-		},
-		category: harmless,
-	},
-	{
-		kinds:    []string{"policy/PodDisruptionBudget", "autoscaling/HorizontalPodAutoscaler", "/ConfigMap"},
-		paths:    []string{"*"},
-		category: harmless,
-	},
-	{
-		kinds:    []string{"/ServiceAccount"},
-		paths:    []string{"apiVersion", "kind", "metadata.{name,namespace,labels}"},
-		category: harmless,
-	},
-}
-
-// isExpectedInNewCluster reports whether a field needs no finding in a new cluster. A new cluster holds no data yet, and every
-// manifest that kops create cluster writes has a network, stores, images and a channel. Fields that give access to the rest of
-// the AWS account are still reported.
-func isExpectedInNewCluster(category string, path []string) bool {
-	setByKopsCreate := []string{
-		"spec.image",
-		"spec.channel",
-		"spec.role",
-		"spec.iam.allowContainerRegistry",
-		"spec.sshKeyName",
-		"spec.iam.useServiceAccountExternalPermissions",
-		"spec.serviceAccountIssuerDiscovery.discoveryStore",
-		"spec.serviceAccountIssuerDiscovery.enableAWSOIDCProvider",
-		"spec.authorization",
-		"spec.instanceMetadata.httpPutResponseHopLimit",
-	}
-	externalReferences := []string{"additionalSecurityGroups", "securityGroupOverride", "externalLoadBalancers"}
-
-	if slices.Contains(externalReferences, path[len(path)-1]) {
-		return false
-	}
-
-	isExpectedCategory := slices.Contains([]string{NetworkAccess, encryption, enforcement, unclassified}, category)
-	return isExpectedCategory || slices.Contains(setByKopsCreate, joinPath(path))
 }

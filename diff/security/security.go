@@ -1,6 +1,6 @@
 // Package security finds the edits of a cluster's manifests that a reviewer must see because they can widen access. Start with
-// [Classify] and the table in rules.go. A field that has no rule there is reported too, as unclassified. exposure.go judges security
-// group rules in AWS instead of manifests.
+// [Classify] and the table in rules.go, which says what is free. Everything else is a finding, also if it is new. exposure.go judges
+// security group rules in AWS instead of manifests.
 //
 // Where the direction of an edit can be decided, narrowing is harmless. Text that is not plain is a finding and not an error,
 // because kops accepts it. Comparing kops's output instead would miss the flags that nodeup builds on the node.
@@ -10,10 +10,14 @@ package security
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/diff/manifest"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/yamldoc"
 )
 
@@ -26,10 +30,12 @@ type Finding struct {
 	Summary string `json:"summary"`
 	// Path names the document and the field: "Cluster spec.sshAccess", or "ClusterRoleBinding metrics" for a whole object.
 	Path string `json:"path"`
-	// Before and After are the complete values as YAML, with secret values redacted. One is empty if the field is added or
-	// removed. They come from a pull request: escape them before display.
+	// Before and After are the values as YAML, as far as they are plain. One is empty if the field is added or removed. They come
+	// from a pull request: escape them before display.
 	Before string `json:"before,omitempty"`
 	After  string `json:"after,omitempty"`
+	// At is the file and line at which a reviewer finds what they leave out, if anything.
+	At string `json:"at,omitempty"`
 }
 
 // maxSummary is the maximum length of [Finding.Summary] in characters.
@@ -39,6 +45,7 @@ const maxSummary = 100
 // harmless field gives none.
 const (
 	harmless         = ""
+	newCluster       = "new cluster"
 	injection        = "injection"
 	NetworkAccess    = "network access"
 	IAMAccess        = "IAM"
@@ -52,24 +59,30 @@ const (
 
 // categories lists the categories in the order in which findings are sorted.
 var categories = []string{
-	injection, NetworkAccess, IAMAccess, PrivilegedObject, Authentication, encryption, CodeOnNodes, enforcement, unclassified,
+	newCluster, injection, NetworkAccess, IAMAccess, PrivilegedObject, Authentication, encryption, CodeOnNodes, enforcement, unclassified,
 }
 
 // Classify returns the findings between the applied and the wanted manifests, according to [fieldRules]. If have has no Cluster
-// document, the cluster is new. Fields that every new cluster sets, such as its network and images, are then reported only if all of
-// peers have a safer value. The caller shortens the summaries, and sorts the findings.
-func Classify(have, want manifest.Parsed, peers []manifest.Set) []Finding {
-	existing := []manifest.Parsed{have}
-	if have.Cluster == nil {
-		existing = nil
-		for _, peer := range peers {
-			existing = append(existing, manifest.Parse(peer))
-		}
+// document, the cluster is new. The caller shortens the summaries, and sorts the findings.
+func Classify(have, want manifest.Parsed) (findings []Finding) {
+	cluster := classifier{kind: manifest.KindCluster, title: manifest.KindCluster, isNewCluster: have.Cluster == nil, have: have, want: want}
+	if cluster.isNewCluster && want.Cluster != nil {
+		findings = append(findings, Finding{Category: newCluster, Summary: "The cluster is new", Path: manifest.KindCluster})
 	}
+	findings = append(findings, cluster.classifyDocument(have.Cluster, want.Cluster)...)
 
-	findings := classifyCluster(have, want, existing)
-	for _, name := range slices.Sorted(maps.Keys(want.Groups)) {
-		findings = append(findings, classifyGroup(name, have, want, existing)...)
+	for _, name := range lists.UnionKeys(have.Groups, want.Groups) {
+		group := cluster
+		group.kind, group.title, group.owner = manifest.KindGroup, manifest.KindGroup+" "+name, name
+
+		switch before, after := have.Groups[name], want.Groups[name]; {
+		case after == nil:
+			findings = append(findings, group.classifyRemovedGroup()...)
+		case before == nil && !cluster.isNewCluster:
+			findings = append(findings, group.classifyNewGroup(after)...)
+		default:
+			findings = append(findings, group.classifyDocument(before, after)...)
+		}
 	}
 	return slices.Concat(findings, classifyLastBastion(have, want), classifyObjects(have.Objects, want.Objects))
 }
@@ -90,36 +103,77 @@ func ShortenSummary(summary string) string {
 	return string(line[:maxSummary-1]) + "…"
 }
 
-// classifyCluster returns the findings for the Cluster document. A new one is compared with those of the existing clusters.
-func classifyCluster(have, want manifest.Parsed, existing []manifest.Parsed) []Finding {
-	c := classifier{kind: manifest.KindCluster, title: manifest.KindCluster, newCluster: have.Cluster == nil}
-	if have.Cluster != nil {
-		return c.classifyDocument(have.Cluster, want.Cluster)
-	}
-
-	var peers []peer
-	for _, cluster := range existing {
-		peers = append(peers, peer{document: cluster.Cluster, cluster: cluster})
-	}
-	return c.classifyNew(want.Cluster, peers)
+// copyFields are those in which a new group may differ from the group that it copies, as far as [fieldRules] accept the edit.
+var copyFields = []string{
+	"minSize", "maxSize", "rootVolumeSize", "machineType", "mixedInstancesPolicy", "subnets", "zones", "taints", "nodeLabels", "cloudLabels",
 }
 
-// classifyGroup returns the findings for one instance group. A new one is compared with the groups of its role in the existing clusters.
-func classifyGroup(name string, have, want manifest.Parsed, existing []manifest.Parsed) []Finding {
-	c := classifier{
-		kind:       manifest.KindGroup,
-		title:      manifest.KindGroup + " " + name,
-		owner:      name,
-		newCluster: have.Cluster == nil,
-		have:       have,
-		want:       want,
+// classifyNewGroup compares a new group with the existing one that it resembles most. A comparison with several would let an author
+// take the access of one group, and leave out its hardening because another has none.
+func (c classifier) classifyNewGroup(group map[string]any) []Finding {
+	var fewest []Finding
+	for i, name := range slices.Sorted(maps.Keys(c.have.Groups)) {
+		// The same commit may edit the original.
+		original := c.want.Groups[name]
+		if original == nil {
+			original = c.have.Groups[name]
+		}
+
+		findings := c.classifyDocument(original, group)
+		specs := manifest.Edit{Path: []string{"spec"}, Old: original["spec"], New: group["spec"]}
+		fields, _ := specs.Parts(manifest.Fields)
+		for _, field := range fields {
+			edit := fieldEdit{classifier: c, Edit: field}
+			isReported := slices.ContainsFunc(findings, func(f Finding) bool { return strings.HasPrefix(f.Path, edit.location()) })
+			if !isReported && !slices.Contains(copyFields, field.Path[1]) {
+				findings = append(findings, edit.newFinding(unclassified, "The new group "+c.owner+" differs from "+name+" in "+field.Path[1]))
+			}
+		}
+
+		if i == 0 || len(findings) < len(fewest) {
+			fewest = findings
+		}
 	}
 
-	group := want.Groups[name]
-	if before, exists := have.Groups[name]; exists {
-		return c.classifyDocument(before, group)
+	if len(c.have.Groups) == 0 {
+		return c.classifyDocument(nil, group)
 	}
-	return c.classifyNew(group, listPeerGroups(group, existing))
+	return fewest
+}
+
+// classifyRemovedGroup returns a finding if the group keeps running. Git then no longer shows what a later commit does to it: one that
+// adds it again with maxSize: 0 would look like a new, empty group.
+func (c classifier) classifyRemovedGroup() []Finding {
+	if yamldoc.String(c.want.Cluster, "metadata", "annotations", "quorate.dev/prune") != "false" {
+		return nil
+	}
+	return []Finding{{Category: enforcement, Summary: "The group " + c.owner + " keeps running outside the manifests", Path: c.title}}
+}
+
+// classifyObjects returns a finding for each Kubernetes object among the manifests that is edited. Any of them can configure a program
+// that decides on access, as the ConfigMap argocd-rbac-cm does.
+func classifyObjects(have, want map[string]map[string]any) (findings []Finding) {
+	for _, key := range lists.UnionKeys(have, want) {
+		before, after := have[key], want[key]
+		title, verb := manifest.Title(after), " is changed"
+		switch {
+		case reflect.DeepEqual(before, after):
+			continue
+		case before == nil:
+			verb = " is added"
+		case after == nil:
+			title, verb = manifest.Title(before), " is removed"
+		}
+
+		findings = append(findings, Finding{
+			Category: PrivilegedObject,
+			Summary:  title + verb,
+			Path:     title,
+			Before:   redact.YAML(nil, before),
+			After:    redact.YAML(nil, after),
+		})
+	}
+	return findings
 }
 
 // classifyLastBastion returns a finding if the last bastion group is removed. kops then admits sshAccess to every node instead.
@@ -142,66 +196,4 @@ func classifyLastBastion(have, want manifest.Parsed) []Finding {
 		Summary:  "Without a bastion, SSH is opened on all nodes to " + printable.JoinFirst(sources, 2, ", "),
 		Path:     manifest.KindCluster + " spec.sshAccess",
 	}}
-}
-
-// A peer is an existing document that a new one is compared with: a group of the same role, or a cluster of the same environment.
-type peer struct {
-	document map[string]any
-	// cluster has all manifests of its cluster.
-	cluster manifest.Parsed
-}
-
-// listPeerGroups returns the groups of the clusters that have the role of group.
-func listPeerGroups(group map[string]any, clusters []manifest.Parsed) (peers []peer) {
-	for _, cluster := range clusters {
-		for _, name := range slices.Sorted(maps.Keys(cluster.Groups)) {
-			if other := cluster.Groups[name]; yamldoc.String(other, "spec", "role") == yamldoc.String(group, "spec", "role") {
-				peers = append(peers, peer{document: other, cluster: cluster})
-			}
-		}
-	}
-	return peers
-}
-
-// classifyNew returns the findings for a document that did not exist before.
-func (c classifier) classifyNew(document map[string]any, peers []peer) []Finding {
-	// A copy of what exists grants nothing new, so the most similar peer decides.
-	c.isNew = true
-	findings := c.classifyDocument(nil, document)
-	for _, peer := range peers {
-		c.have = peer.cluster
-		if copied := c.classifyDocument(peer.document, document); len(copied) < len(findings) {
-			findings = copied
-		}
-	}
-
-	// Otherwise an author could copy a group without its hardening hook, and move the workloads there.
-	for _, finding := range c.findSharedProtections(document, peers) {
-		if !hasFindingAt(findings, finding.Path) {
-			findings = append(findings, finding)
-		}
-	}
-	return findings
-}
-
-// findSharedProtections returns a finding for each protection that all peers have, and that the document leaves out or weakens.
-func (c classifier) findSharedProtections(document map[string]any, peers []peer) (shared []Finding) {
-	c.isNew = false
-	c.newCluster = false
-	c.onlyWeakened = true
-
-	for i, peer := range peers {
-		c.have = peer.cluster
-		root := fieldEdit{classifier: c, before: peer.document, after: document}
-		weakened := root.classify(fieldRule{category: unclassified})
-		if i == 0 {
-			shared = weakened
-		}
-		shared = slices.DeleteFunc(shared, func(finding Finding) bool { return !hasFindingAt(weakened, finding.Path) })
-	}
-	return shared
-}
-
-func hasFindingAt(findings []Finding, path string) bool {
-	return slices.ContainsFunc(findings, func(finding Finding) bool { return finding.Path == path })
 }

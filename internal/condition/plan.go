@@ -371,7 +371,7 @@ var (
 
 	BalancersEmptied = CodeRiskUnconfirmed.define("BalancersEmptied", message{
 		actor:  Author,
-		text:   "load balancer {balancers} would have no target",
+		text:   "no target would be left in {balancers}",
 		remedy: "list it under externalLoadBalancers of a group that has nodes, or set quorate.dev/confirm: {confirm}",
 		explanation: "The change deletes, renames, detaches or scales to zero the last group of workers that serves a load balancer. " +
 			"A new group has only the load balancers that its manifest lists, and none that another tool has attached to the old one.",

@@ -126,32 +126,60 @@ var (
 	})
 )
 
+// The code NotApproved, and its messages.
+var (
+	CodeNotApproved = defineCode("NotApproved",
+		"A commit has reached the branch without its approvals, so the cluster stays at its last authorised manifests.")
+
+	NotApproved = CodeNotApproved.define("NotApproved", message{
+		actor:       Author,
+		text:        "commit {commit} is not applied without its approvals: {why}; {do}",
+		remedy:      "revert it, merge an approved pull request for this cluster, or run quorate apply --confirm {id}",
+		shortRemedy: "revert it, or get it approved",
+		explanation: "Repairs, a pause and more workers go on. The ID works only in --confirm, because whoever has pushed the commit " +
+			"could push an annotation too.",
+	})
+
+	RulesNotApproved = CodeNotApproved.define("RulesNotApproved", message{
+		actor:       Author,
+		text:        "commit {commit} edits quorate.yaml without its approvals: {why}; {do}",
+		remedy:      "revert it, or merge an approved pull request that edits quorate.yaml",
+		shortRemedy: "revert it, or get it approved",
+		explanation: "The last authorised rules stay in force, and no cluster changes whose environment has approvals.",
+	})
+
+	ApprovalsUnchecked = CodeNotApproved.define("ApprovalsUnchecked", message{
+		actor:       Service,
+		text:        "the approvals of commit {commit} cannot be checked yet: {why}",
+		explanation: "The service asks again at each poll. Meanwhile, quorate apply can apply the commit.",
+	})
+)
+
 // The code ApprovalsNotEnforced, and its messages.
 var (
 	CodeApprovalsNotEnforced = defineCode("ApprovalsNotEnforced",
 		"The Git host may allow a merge without the approvals. Protect the branch.")
 
 	ApprovalsNotEnforced = CodeApprovalsNotEnforced.define("ApprovalsNotEnforced", message{
-		actor:  Operator,
-		text:   "approvals are not enforced: {branch} does not require {status}; {do}",
-		remedy: "require it, and forbid pushes",
-		explanation: "Quorate applies whatever is merged. Only the Git host can keep a pull request without its approvals from being " +
-			"merged.",
+		actor:       Operator,
+		text:        "{branch} accepts merges without approvals: it does not require {status}; {do}",
+		remedy:      "require it, and forbid pushes",
+		explanation: "A pull request can be merged without its approvals. Quorate does not apply it, and its clusters are then blocked.",
 	})
 
 	ApprovalsNeedHost = CodeApprovalsNotEnforced.define("ApprovalsNeedHost", message{
 		actor:  Operator,
-		text:   "approvals are not enforced: plain Git has no pull requests; {do}",
+		text:   "no change can be approved: plain Git has no pull requests; {do}",
 		remedy: "set --host and its token",
-		explanation: "quorate.yaml asks for approvals, which needs a Git host such as GitHub or Gitea. Quorate applies every commit of " +
-			"the branch.",
+		explanation: "quorate.yaml asks for approvals, which needs a Git host such as GitHub or Gitea. Until then, each commit that " +
+			"needs one blocks its cluster.",
 	})
 
 	EnforcementUnknown = CodeApprovalsNotEnforced.define("EnforcementUnknown", message{
 		actor:       Operator,
 		text:        "cannot tell whether {branch} requires {status}: {why}",
 		remedy:      "check the branch protection",
-		explanation: "Quorate applies whatever is merged, and could not confirm that the Git host enforces the approvals.",
+		explanation: "Quorate could not confirm that the Git host keeps a pull request without its approvals from being merged.",
 	})
 )
 

@@ -372,7 +372,7 @@ var (
 
 	WorkloadOnTrial = CodePaceWaits.define("WorkloadOnTrial", message{
 		actor: Service,
-		text:  "{workload} must run for 5 minutes on the new nodes before more are drained",
+		text:  "{workload} must run for 5 minutes on the new nodes before pods leave more old ones",
 		explanation: "If the manifests set neither maxSurge nor maxUnavailable, at most a quarter of a group, or two nodes, are drained " +
 			"in the first five minutes of a workload on the new nodes.",
 	})
@@ -384,6 +384,12 @@ var (
 		forwardRemedy: "if that lasts, repair the other targets, or set quorate.dev/ignore-health: {id}",
 		explanation: "A healthy target leaves only if its load balancer keeps as many as it has had during the change, less maxUnavailable. " +
 			"If only the nodes with certain pods are healthy, as with externalTrafficPolicy: Local, they leave one at a time.",
+	})
+
+	LargerZoneFirst = CodePaceWaits.define("LargerZoneFirst", message{
+		actor:       Service,
+		text:        "instance {instance} is drained, and is terminated after an old one in a larger zone",
+		explanation: "Auto Scaling launches and terminates instances of its own accord once a zone has two more than another.",
 	})
 
 	ZonesUnbalanced = CodePaceWaits.define("ZonesUnbalanced", message{

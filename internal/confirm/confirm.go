@@ -22,23 +22,24 @@ type Action string
 
 // The actions.
 const (
-	FirstPlan     Action = "plan"       // apply a disruptive first plan to a cluster that kops created
-	Preflight     Action = "preflight"  // apply a plan that fails the checks made before an apply
-	SwitchNetwork Action = "network"    // change the network plugin
-	DropKey       Action = "encryption" // take an encryption key from the API servers
-	GiveUpLost    Action = "lost"       // create an empty etcd volume or a new VPC in place of a lost one
-	CorrectDrift  Action = "drift"      // overwrite drift that is only reported
-	Retry         Action = "retry"      // continue a rollout that has halted
-	AcceptPending Action = "pending"    // remove nodes although their pods have nowhere to go
-	StrandVolumes Action = "volumes"    // remove the last worker of a zone in which pods have volumes
-	StrandPods    Action = "labels"     // take a label from the last node that a workload selects
-	EmptyBalancer Action = "targets"    // take the last target from a load balancer
-	ReplaceNode   Action = "replace"    // terminate a control-plane instance although etcd is not seen with quorum
-	AcceptData    Action = "data"       // continue after etcd's data has changed unexpectedly
-	Restore       Action = "restore"    // restore etcd after it has lost quorum
-	Overwrite     Action = "overwrite"  // restore etcd although it has quorum
-	OverrideRules Action = "now"        // apply a plan without waiting for a window, a freeze or an earlier environment
-	ApplyStale    Action = "stale"      // let a command apply manifests that lack the commit of the cluster's service
+	FirstPlan       Action = "plan"       // apply a disruptive first plan to a cluster that kops created
+	Preflight       Action = "preflight"  // apply a plan that fails the checks made before an apply
+	SwitchNetwork   Action = "network"    // change the network plugin
+	DropKey         Action = "encryption" // take an encryption key from the API servers
+	GiveUpLost      Action = "lost"       // create an empty etcd volume or a new VPC in place of a lost one
+	CorrectDrift    Action = "drift"      // overwrite drift that is only reported
+	Retry           Action = "retry"      // continue a rollout that has halted
+	AcceptPending   Action = "pending"    // remove nodes although their pods have nowhere to go
+	StrandVolumes   Action = "volumes"    // remove the last worker of a zone in which pods have volumes
+	StrandPods      Action = "labels"     // take a label from the last node that a workload selects
+	EmptyBalancer   Action = "targets"    // take the last target from a load balancer
+	ReplaceNode     Action = "replace"    // terminate a control-plane instance although etcd is not seen with quorum
+	AcceptData      Action = "data"       // continue after etcd's data has changed unexpectedly
+	Restore         Action = "restore"    // restore etcd after it has lost quorum
+	Overwrite       Action = "overwrite"  // restore etcd although it has quorum
+	OverrideRules   Action = "now"        // apply a plan without waiting for a window, a freeze or an earlier environment
+	ApplyStale      Action = "stale"      // let a command apply manifests that lack the commit of the cluster's service
+	ApplyUnapproved Action = "unapproved" // let a service apply a commit that lacks its approvals; never read from Git
 )
 
 // ActionOf returns the first word of an ID. isID is false for text that can never confirm anything.

@@ -47,6 +47,11 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 		return run, result
 	}
 
+	if req.Hold.IsSet() {
+		result.Verdict, result.growth = run.hold(planned)
+		return run, result
+	}
+
 	// The rules count a cluster as busy once they allow its plan, so they are asked last.
 	result.Verdict = requireConfirmation(req.Source, planned)
 	switch {
@@ -118,7 +123,7 @@ func (run reconcileRun) planWithImageUpdates(ctx context.Context, opts planning.
 	}
 
 	verdict := planOnlyVerdict(planned)
-	if run.mayWrite() {
+	if run.mayWrite() && !run.Hold.IsSet() {
 		verdict = run.evaluateRules(planned, withoutOverride) // an override is not for an image that no commit asked for
 	}
 
@@ -126,6 +131,7 @@ func (run reconcileRun) planWithImageUpdates(ctx context.Context, opts planning.
 	if isGated(verdict) {
 		opts.ImageWait = verdict.Reason
 	}
+	opts.ImageWait = condition.First(run.Hold, opts.ImageWait)
 	if !opts.ImageWait.IsSet() {
 		return planned, nil
 	}

@@ -94,6 +94,8 @@ type Request struct {
 	// Skip, if set, is the reason why the cluster cannot be planned, and becomes [Result.Err]. Cluster then needs only a name, a
 	// region and a configBase, and the settings of the last manifests that were allowed to proceed are used.
 	Skip error
+	// Hold, if set, is why the cluster stays at these manifests, although the commit has others. Only more workers are applied.
+	Hold condition.Condition
 	// Unapplied, if set, is the result for manifests that would move the cluster, and may not. The status then reports their plan.
 	Unapplied *Result
 	// EtcdCompacted is how many bytes each etcd cluster used after its last compaction. It is only a cache, and may be nil.

@@ -100,10 +100,7 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 		return nil
 	}
 
-	growth := planned.Plan.Growth(planned.Cluster.Topology, planned.State.Topology)
-	if planned.Drift != nil {
-		growth = slices.Concat(planned.Drift.Recreations, growth)
-	}
+	growth := listGrowth(planned)
 	if len(growth) == 0 {
 		return nil
 	}
@@ -112,6 +109,27 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 	request := promotion.Request{Cluster: run.Cluster.Name, Digest: run.Cluster.SpecDigest, Commit: run.Commit}
 	if run.Source.EvaluateRules(request).Answer != rules.Proceed {
 		return nil
+	}
+	return growth
+}
+
+// hold returns the verdict for manifests that stand in for unauthorised ones, and the workers that they add.
+func (run reconcileRun) hold(planned planning.Planned) (*rules.Verdict, []diff.Change) {
+	verdict := &rules.Verdict{Answer: rules.Wait, Reason: run.Hold}
+	if run.Hold.Who.IsPerson() {
+		verdict.Answer = rules.Refuse
+	}
+
+	if planned.Pause().IsSet() || planned.Accepted.Digest == "" {
+		return verdict, nil
+	}
+	return verdict, listGrowth(planned)
+}
+
+func listGrowth(planned planning.Planned) []diff.Change {
+	growth := planned.Plan.Growth(planned.Cluster.Topology, planned.State.Topology)
+	if planned.Drift != nil {
+		growth = slices.Concat(planned.Drift.Recreations, growth)
 	}
 	return growth
 }

@@ -81,16 +81,27 @@ func (r *Reporter) ReportUnreadableRules(ctx context.Context, commit string, err
 	return why
 }
 
-// ReportRules posts a status if the rules of a commit are invalid or differ from the current ones. unenforced, if set, is why the Git
-// host may not enforce the approvals that they ask for.
-func (r *Reporter) ReportRules(ctx context.Context, commit string, book promotion.Rulebook, unenforced condition.Condition) {
+// ReportHeldRules posts why the rules of a commit are not in force.
+func (r *Reporter) ReportHeldRules(ctx context.Context, commit string, why condition.Condition) {
+	r.cfg.Log.Warn("the rules of the head are not in force", "commit", commit, "reason", why.String())
+
+	state := commitstatus.Error
+	if why.Who.IsPerson() {
+		state = commitstatus.Failure
+	}
+	r.PostFailure(ctx, commit, rulesContext, state, why)
+}
+
+// ReportRules posts a status if the rules of a commit are invalid or new. unenforced, if set, is why the Git host may not enforce the
+// approvals that they ask for.
+func (r *Reporter) ReportRules(ctx context.Context, commit string, book promotion.Rulebook, isNew bool, unenforced condition.Condition) {
 	switch {
 	case len(book.Problems) > 0:
 		r.PostFailure(ctx, commit, rulesContext, commitstatus.Failure, book.InvalidReason())
 	case unenforced.IsSet():
 		r.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
 		r.PostState(ctx, commit, rulesContext, commitstatus.Success, commitstatus.Describe(unenforced.Prefix("warning: ")))
-	case book.Text != r.cfg.Promotion.CurrentRulebook().Text:
+	case isNew:
 		r.PostState(ctx, commit, rulesContext, commitstatus.Success, book.Summary())
 	}
 }

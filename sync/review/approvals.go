@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// approvalsContext is the context of the commit status that says whether a pull request has its approvals. Nothing checks
-// approvals after the merge, so the branch must require this status.
+// approvalsContext is the context of the commit status that says whether a pull request has its approvals. A branch that
+// requires it gets no merge that package authorization would have to hold.
 const approvalsContext = "quorate/approvals"
 
 // showAndJudge writes the plan comment, and returns the verdict on the pull request. The error says that the comment could not be
@@ -37,6 +37,7 @@ func (s *Service) showAndJudge(ctx context.Context, res reviewResult) (_ verdict
 	commentErr = s.updateComment(ctx, res)
 
 	pull := s.newReviewedPull(res.pr, res.impact.difference, reviews)
+	pull.shown = pull.shown.withEdits(res.impact.edits)
 	if reviewsErr == nil && commentErr == nil {
 		pull.shown = pull.shown.withSubjects(subjects, reviews)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
@@ -37,11 +38,11 @@ type change struct {
 	// filesHash is the hash of the cluster's files in the merge result. For a removed cluster it is the old hash with a
 	// prefix, so that no plan of the old files is reused for the removal.
 	filesHash string
-	// base is the cluster on the base branch, or nil if it is new or invalid there. baseHash is the hash of its files, if any.
+	// base is the cluster as it was last authorised, or nil if it has never had valid manifests. baseHash is the hash of its files.
 	base     *desired.Cluster
 	baseHash string
-	// peers are the clusters of the base branch in the environment of a new cluster, sorted by name.
-	peers []desired.Cluster
+	// isRepair is set if the base branch has no valid manifests of the cluster, and isHeld if those are not authorised.
+	isRepair, isHeld bool
 }
 
 // pullImpact is everything that merging a pull request would change.
@@ -53,6 +54,9 @@ type pullImpact struct {
 
 	// filesDigest and difference are the results of [digestChangedFiles] and [digestDifference]. They are empty if the merge fails.
 	filesDigest, difference string
+
+	// edits has the [authorization.Digest] of what it does to each cluster and to the rules, since they were last authorised.
+	edits map[string]string
 
 	changes  []change // sorted by cluster name
 	problems []desired.Problem
@@ -202,17 +206,59 @@ func (impact *pullImpact) addBases(branch map[string]manifests.Unit) {
 	}
 }
 
-// addPeers gives each new cluster those that it is compared with. Another environment may have laxer rules, so a copy from there has
-// had no approvals.
-func (impact *pullImpact) addPeers(book rules.Rules) {
-	for i, c := range impact.changes {
-		for _, name := range slices.Sorted(maps.Keys(impact.baseClusters)) {
-			peer := impact.baseClusters[name]
-			if c.base == nil && book.EnvironmentFor(peer.File).Name == book.EnvironmentFor(c.want.File).Name {
-				impact.changes[i].peers = append(impact.changes[i].peers, peer)
+// addBaseline compares the clusters that the pull request touches with their last authorised manifests, so that its approval is one
+// of all that its merge releases. If it touches nothing, it releases up to limit held clusters. One for dev leaves prod alone.
+func (impact *pullImpact) addBaseline(baseline authorization.Baseline, merged map[string]manifests.Unit, limit int) {
+	if impact.isEmpty() {
+		for _, name := range slices.Sorted(maps.Keys(baseline)) {
+			wanted, isValid := authorization.FindCluster(merged, name)
+			if isValid && baseline[name].IsHeld && len(impact.changes) < limit {
+				path := manifests.Paths(merged)[name][0]
+				impact.changes = append(impact.changes, change{name: name, path: path, want: wanted.Cluster, filesHash: merged[path].Hash})
 			}
 		}
 	}
+
+	for name, base := range baseline {
+		if base.IsHeld {
+			delete(impact.baseClusters, name)
+		}
+		if base.IsHeld && base.Cluster.Name != "" {
+			impact.baseClusters[name] = base.Cluster
+		}
+	}
+
+	for i := range impact.changes {
+		c := &impact.changes[i]
+		base, isBehind := baseline[c.name]
+		if !isBehind || c.removed {
+			continue
+		}
+
+		c.base, c.baseHash = nil, base.Cluster.Digest
+		c.isRepair, c.isHeld = !base.IsHeld, base.IsHeld
+		c.addedConfirmations = lists.Subtract(c.want.Policy.Confirm, base.Cluster.Policy.Confirm)
+		delete(impact.baseManifests, c.name)
+		if base.Cluster.Name != "" {
+			c.base = &base.Cluster
+			impact.baseManifests[c.name] = base.Cluster.File
+		}
+	}
+}
+
+// listEdits returns [pullImpact.edits] for the clusters.
+func (impact pullImpact) listEdits() map[string]string {
+	edits := map[string]string{}
+	for _, c := range impact.changes {
+		var base authorization.Version
+		if c.base != nil {
+			base.Cluster = *c.base
+		}
+		if digest := authorization.Digest(base, authorization.Version{Cluster: c.want}); digest != "" && !c.removed {
+			edits[c.name] = digest
+		}
+	}
+	return edits
 }
 
 // markTrustedStores marks the changes whose state stores the base branch names, either as defaultStore or in one of its clusters.
@@ -336,7 +382,7 @@ func digestDifference(before, after commitFiles) string {
 		names := slices.Sorted(slices.Values(slices.Concat(from.Names, to.Names)))
 		for _, name := range slices.Compact(names) {
 			old, edited := findCluster(from, name), findCluster(to, name)
-			if edits := manifest.DigestEdits(readManifests(old), readManifests(edited)); edits != "" || old.File != edited.File {
+			if edits := manifest.Digest(manifest.Edits(readManifests(old), readManifests(edited))...); edits != "" || old.File != edited.File {
 				text = fmt.Appendf(text, "%q %q %q %s\n", name, old.File, edited.File, edits)
 			}
 		}
@@ -365,12 +411,25 @@ func readManifests(cluster desired.Cluster) manifest.Set {
 }
 
 func digestWithRules(text []byte, before, after commitFiles) string {
-	if from, to := before.rules, after.rules; from != to {
-		text = fmt.Appendf(text, "%s %t %q %t %q\n", rules.File, from.exists, from.text, to.exists, to.text)
+	if edits := digestRules(before.rules, after.rules); edits != "" {
+		text = fmt.Appendf(text, "%s %s\n", rules.File, edits)
 	}
 
 	if len(text) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(text))
+}
+
+// digestRules returns the digest of an edit of quorate.yaml, or "" if at most its comments and its layout differ.
+func digestRules(before, after rulesFile) string {
+	digest := authorization.Digest(authorization.Version{Rules: before.text}, authorization.Version{Rules: after.text})
+
+	// An empty file has no field either, but is invalid.
+	_, oldProblems := before.parse()
+	_, newProblems := after.parse()
+	if digest == "" && before != after && len(oldProblems)+len(newProblems) > 0 {
+		return fmt.Sprintf("%t %x", after.exists, sha256.Sum256([]byte(after.text)))
+	}
+	return digest
 }

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -20,6 +22,7 @@ import (
 type Repository interface {
 	Fetch(ctx context.Context, ref, want string) (commit string, err error)
 	Merge(base, head string) (gitrepo.MergeResult, error)
+	MergeBase(base, head string) (commit string, err error)
 	Units(commit, dir string) (gitrepo.Listing, error)
 	File(commit, path string) ([]byte, error)
 }
@@ -41,6 +44,11 @@ type Config struct {
 	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
 	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
 	Plan func(ctx context.Context, merge planning.Merge, trustedStore bool) (planning.Proposal, error)
+	// Compare returns the plan between the two commits of a merge, without reading the cluster from AWS. hasBase is false if kops
+	// cannot render a base.
+	Compare func(ctx context.Context, merge planning.Merge) (_ diff.Plan, hasBase bool, _ error)
+	// Baseline returns what pull requests are compared with where the branch has something that is not authorised.
+	Baseline func() authorization.Baseline
 	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
 	Kops func(ctx context.Context) manifests.Kops
 	// CheckManaged returns an error for a cluster that exists outside the repository. described is true if the base branch has

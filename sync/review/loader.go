@@ -1,10 +1,12 @@
 package review
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -39,7 +42,7 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 	if err := l.fetchRef(ctx, "refs/heads/"+pr.Base, pr.BaseCommit); err != nil {
 		return nil, err
 	}
-	book, err := l.readRulebook(pr.BaseCommit)
+	book, err := l.readRulebook(pr.BaseCommit, l.cfg.Baseline())
 	if err != nil {
 		return nil, err
 	}
@@ -109,50 +112,77 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	}
 
 	impact.alreadyMerged = result.AlreadyMerged
-	impact.addPeers(book.baseRules)
-	impact.markTrustedStores(l.readRules(pr.BaseCommit).StateStore)
-	impact.markDescribed(l.readRules(pr.BaseCommit).Adopt)
-
 	impact.conflicts = result.Conflicts
+
+	before, beforeErr := l.withRulesAt(pr.BaseCommit, branch)
+	proposed, proposedErr := l.withRulesAt(result.Commit, merged)
+	impact.rulesChanged = digestRules(before.rules, proposed.rules) != ""
+	touchesNothing := impact.isEmpty()
+	impact.addBaseline(book.baseline, merged, l.cfg.MaxClusters)
+
+	trusted := l.readRules(pr.BaseCommit)
+	if _, isBehind := book.baseline[authorization.RulesKey]; isBehind {
+		trusted = book.baseRules
+	}
+	impact.markTrustedStores(trusted.StateStore)
+	impact.markDescribed(trusted.Adopt)
+
 	if len(impact.conflicts) > 0 {
 		impact.problems = nil // they may come from the half-merged files
 		return impact, nil
 	}
-
-	before, err := l.withRulesAt(pr.BaseCommit, branch)
-	if err != nil {
-		return impact, err
-	}
-	proposed, err := l.withRulesAt(result.Commit, merged)
-	if err != nil {
+	if err := cmp.Or(beforeErr, proposedErr); err != nil {
 		return impact, err
 	}
 
 	impact.filesDigest = digestChangedFiles(before, proposed)
 	impact.difference = digestDifference(before, proposed)
+	impact.edits = impact.listEdits()
 	impact.mergedRules = book.baseRules
-	impact.rulesChanged = before.rules != proposed.rules
-	if !impact.rulesChanged {
-		return impact, nil
+
+	// Rules that are not authorised block each cluster that has approvals, so a pull request for one releases them too.
+	isBlocked := func(c change) bool { return len(book.baseRules.EnvironmentFor(c.want.File).Approvals) > 0 }
+	if impact.rulesChanged || touchesNothing || slices.ContainsFunc(impact.changes, isBlocked) {
+		l.compareRules(ctx, &impact, book, proposed, mayPlan)
 	}
+
+	// A pull request answers for the clusters that it touches, and for all if it edits the rules.
+	paths := manifestPaths(merged)
+	maps.DeleteFunc(paths, func(name, _ string) bool {
+		return !impact.rulesChanged && !slices.ContainsFunc(impact.changes, func(c change) bool { return c.name == name })
+	})
+	impact.problems = append(impact.problems, impact.mergedRules.FindUncovered(paths)...)
+	return impact, nil
+}
+
+// compareRules adds to the impact how the rules of the merge result differ from the last authorised ones.
+func (l *loader) compareRules(ctx context.Context, impact *pullImpact, book baseRulebook, proposed commitFiles, mayPlan bool) {
+	if base, isBehind := book.baseline[authorization.RulesKey]; !impact.rulesChanged && !(isBehind && base.IsHeld) {
+		return
+	}
+
+	edits := digestRules(rulesFile{exists: book.baseRulesText != "", text: book.baseRulesText}, proposed.rules)
+	impact.rulesChanged = edits != "" || book.baseRulesInvalid
+	if !impact.rulesChanged {
+		return // it reverts what was not authorised
+	}
+	impact.edits[authorization.RulesKey] = edits
 
 	mergedRules, problems := proposed.rules.parse()
 	impact.problems = append(impact.problems, problems...)
 	if len(impact.errorProblems()) > 0 {
-		return impact, nil
+		return
 	}
 
 	impact.mergedRules = mergedRules
-	impact.ruleChanges = book.diffRules(impact.mergedRules, manifestPaths(merged))
-	impact.problems = append(impact.problems, impact.mergedRules.FindUnmatchedEnvironments(manifestPaths(merged))...)
+	impact.ruleChanges = book.diffRules(mergedRules, manifestPaths(proposed.units))
 
 	// A stranger must not learn which teams exist.
 	if mayPlan {
-		problems := l.checkNewTeams(ctx, book.baseRules, impact.mergedRules)
+		problems := l.checkNewTeams(ctx, book.baseRules, mergedRules)
 		impact.problems = append(impact.problems, problems...)
 		impact.retry = impact.retry || len(problems) > 0
 	}
-	return impact, nil
 }
 
 // readUnitsAt reads the manifests at a commit. It returns nil if the commit does not have the clusters' folder.
@@ -299,23 +329,25 @@ type baseRulebook struct {
 	baseRulesInvalid bool
 	// baseRulesText is what baseRules were read from.
 	baseRulesText string
+	// baseline is the one that the pull request is compared with.
+	baseline authorization.Baseline
 }
 
-// readRulebook reads quorate.yaml at the base of a pull request.
-func (l *loader) readRulebook(base string) (baseRulebook, error) {
+// readRulebook reads quorate.yaml at the base of a pull request, unless other rules were the last to be authorised.
+func (l *loader) readRulebook(base string, baseline authorization.Baseline) (baseRulebook, error) {
 	file, err := l.readRulesFile(base)
-	switch {
-	case errors.Is(err, gitrepo.ErrTooLarge):
-		return baseRulebook{baseRulesInvalid: true}, nil
-	case err != nil:
+	if authorized, isBehind := baseline[authorization.RulesKey]; isBehind {
+		file, err = rulesFile{exists: true, text: authorized.Rules}, nil
+	}
+	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) {
 		return baseRulebook{}, err
 	}
 
 	parsed, problems := file.parse()
-	if len(problems) > 0 {
-		return baseRulebook{baseRulesInvalid: true}, nil
+	if err != nil || len(problems) > 0 {
+		return baseRulebook{baseRulesInvalid: true, baseline: baseline}, nil
 	}
-	return baseRulebook{baseRules: parsed, baseRulesText: file.text}, nil
+	return baseRulebook{baseRules: parsed, baseRulesText: file.text, baseline: baseline}, nil
 }
 
 // A rulesFile is quorate.yaml at one commit. An empty file differs from none, because it is invalid.

@@ -17,7 +17,7 @@ func isSetApart(proposal planning.Proposal) bool {
 }
 
 // withFindingsOfDifference returns the live plan with the security findings that the pull request needs approvals for. Its own compare
-// with the state store, and know nothing of the peers of a new cluster.
+// with the state store.
 func withFindingsOfDifference(proposal planning.Proposal) planning.Planned {
 	live := proposal.Live
 	if isSetApart(proposal) || len(live.Plan.Forbidden()) > 0 {

@@ -59,9 +59,9 @@ type clusterPlan struct {
 
 // planInputs identify everything in Git that a plan depends on.
 type planInputs struct {
-	filesHash string // of the planned files
-	baseHash  string // of the cluster's files on the base branch
-	peers     string // the digests of their manifests
+	filesHash        string // of the planned files
+	baseHash         string // of the cluster's files on the base branch
+	isRepair, isHeld bool
 
 	stateStore         string
 	trustedStore       bool
@@ -70,13 +70,9 @@ type planInputs struct {
 }
 
 func (c change) currentInputs() planInputs {
-	var peers string
-	for _, peer := range c.peers {
-		peers += peer.Digest
-	}
-
 	return planInputs{
-		peers:              peers,
+		isRepair:           c.isRepair,
+		isHeld:             c.isHeld,
 		filesHash:          c.filesHash,
 		baseHash:           c.baseHash,
 		stateStore:         c.want.ConfigBase,
@@ -110,6 +106,10 @@ func completedPlan(c change, proposal planning.Proposal) clusterPlan {
 	plan.state = commitstatus.Success
 	plan.why = noCondition(plan.statusText(planned.Plan.RiskLabel(), planned.Render()))
 	plan.describeDifference(proposal)
+	if c.isHeld {
+		plan.notes = append(plan.notes, "⚠ The branch has commits for "+c.name+" that lack their approvals. This plan is against the last "+
+			"authorised manifests, so it includes what is left of them, and the merge releases that.")
+	}
 	if planned.Plan.IsTeardown() {
 		plan.notes = append(plan.notes, describeDeletion(planned)...)
 	}
@@ -249,7 +249,8 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 		return []diff.Risk{diff.RiskDestructive, diff.RiskRolling}
 	case confirm.ReplaceNode:
 		return []diff.Risk{diff.RiskQuorum}
-	case confirm.FirstPlan, confirm.Preflight, confirm.CorrectDrift, confirm.Retry, confirm.OverrideRules, confirm.ApplyStale:
+	case confirm.FirstPlan, confirm.Preflight, confirm.CorrectDrift, confirm.Retry, confirm.OverrideRules, confirm.ApplyStale,
+		confirm.ApplyUnapproved:
 		if matchesPlan {
 			return nil
 		}

@@ -141,7 +141,7 @@ func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (planning.P
 	if c.removed {
 		c.want.Policy.Deletion = true // a deletion plan lists the resources that still exist
 	}
-	return cp.cfg.Plan(ctx, planning.Merge{Result: c.want, Base: c.base, Peers: c.peers}, c.trustedStore)
+	return cp.cfg.Plan(ctx, planning.Merge{Result: c.want, Base: c.base, IsRepair: c.isRepair}, c.trustedStore)
 }
 
 // planFromError converts a planning error to a result. The commit status is a failure if the manifests name a cluster that the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -42,7 +43,7 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 // a webhook triggered the review. retry is true if the results were posted but include a failure that is worth retrying.
 func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified bool) (retry bool, err error) {
 	previous := s.pulls[pr.Number]
-	moved := previous.hasMoved(pr)
+	moved := previous.hasMoved(pr) || !previous.impact.baseline.Equal(s.cfg.Baseline())
 	if moved {
 		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, previous))
 		if err != nil {
@@ -281,7 +282,7 @@ func (p *pullState) hasSameImpact(other *pullState) bool {
 	a, b := p.impact, other.impact
 
 	hasSameInputs := func(one, other change) bool { return one.currentInputs() == other.currentInputs() }
-	sameFiles := a.filesDigest == b.filesDigest && slices.EqualFunc(a.changes, b.changes, hasSameInputs)
+	sameFiles := a.filesDigest == b.filesDigest && maps.Equal(a.edits, b.edits) && slices.EqualFunc(a.changes, b.changes, hasSameInputs)
 	sameRules := a.baseRulesText == b.baseRulesText && a.baseRulesInvalid == b.baseRulesInvalid
 	sameProblems := p.refused.String() == other.refused.String() && reflect.DeepEqual(a.problems, b.problems)
 	// A change of the rules also affects the clusters that the base has gained.

@@ -100,6 +100,9 @@ func (s *Service) HandleWebhook(e host.WebhookEvent) {
 	}
 }
 
+// BaselineChanged schedules a review of the pull requests that are now compared with other manifests. It does not block.
+func (s *Service) BaselineChanged() { s.queue.Add(pollItem) }
+
 // listOpenPulls updates s.open, and returns it.
 func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, error) {
 	all, err := s.cfg.Host.PullRequests(ctx, s.cfg.Branch)
@@ -137,7 +140,7 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 // needsReview reports whether the last review of a pull request may be out of date. It asks the Git host only as a last resort.
 func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
 	pull := s.pulls[pr.Number]
-	if pull.hasMoved(pr) || pull.mayHaveUpdates(pr, s.cfg.ListClusters()) {
+	if pull.hasMoved(pr) || !pull.impact.baseline.Equal(s.cfg.Baseline()) || pull.mayHaveUpdates(pr, s.cfg.ListClusters()) {
 		return true
 	}
 	if !slices.Equal(pull.sharedWith, s.findPullsWithSameHead(pr)) {

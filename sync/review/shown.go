@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxMergedPlans is how many merged pull requests keep their approvers, for the audit records of their rollouts.
+	// maxMergedPlans is how many merged pull requests keep their record, for the check of their merge and the audit log.
 	maxMergedPlans = 200
 	// maxEarlierHeads is how many pushes an approval can outlast.
 	maxEarlierHeads = 50
@@ -30,8 +30,8 @@ const (
 // So when the comment first shows "prod: destructive", the record notes that Ann's latest review is that of 10:00. Only a later one
 // counts for that subject.
 //
-// The record is not kept in the comment, because any user with write access can edit that. If it is lost, reviewers must approve
-// again. It is safe for concurrent use.
+// The record is not kept in the comment, because any user with write access can edit that. If it is lost, the reviewers of
+// open pull requests must approve again. It is safe for concurrent use.
 type ShownPlans struct {
 	doc *state.Document
 
@@ -48,11 +48,22 @@ type shownPlan struct {
 	Subjects   map[rules.Subject]priorReviews `json:"subjects,omitempty"`
 	// EarlierHeads were shown with the same Difference, oldest first. A review of one of them is a review of Head.
 	EarlierHeads []string `json:"earlierHeads,omitempty"`
+	// Edits is [pullImpact.edits]. It differs from Difference while the branch has commits that are not authorised.
+	Edits map[string]string `json:"edits,omitempty"`
+	// Ended has Subjects and EarlierHeads once the difference has reached the branch. They then count only for that merge.
+	Ended endedPlan `json:"ended,omitzero"`
 
+	// Authorizers are those who have counted for the merge. They may have approved after the last review.
+	Authorizers []string `json:"authorizers,omitempty"`
 	// Approvers are those who have counted for Head. It is nil if no approval was needed.
 	Approvers []string `json:"approvers,omitzero"`
 	// Merged is when the pull request was found merged, or zero.
 	Merged time.Time `json:"merged,omitzero"`
+}
+
+type endedPlan struct {
+	Subjects     map[rules.Subject]priorReviews `json:"subjects,omitempty"`
+	EarlierHeads []string                       `json:"earlierHeads,omitempty"`
 }
 
 // priorReviews has the time of each user's latest review from before a subject was shown. All times are the Git host's, so no two
@@ -76,6 +87,23 @@ func (p shownPlan) carryOver(pr host.PullRequest, difference string) shownPlan {
 		heads := slices.Concat(p.EarlierHeads, []string{p.Head})
 		p.EarlierHeads = heads[max(0, len(heads)-maxEarlierHeads):]
 		p.Head = pr.Head
+	}
+	return p
+}
+
+// withEdits returns what still holds of a record if the merge releases these edits. A record of an earlier release has none.
+func (p shownPlan) withEdits(edits map[string]string) shownPlan {
+	if len(p.Edits) > 0 && !maps.Equal(p.Edits, edits) {
+		p = shownPlan{Head: p.Head, Base: p.Base, Difference: p.Difference}
+	}
+	p.Edits = edits
+	return p
+}
+
+// beforeMerge returns the record as it was when its difference reached the branch.
+func (p shownPlan) beforeMerge() shownPlan {
+	if len(p.Subjects) == 0 {
+		p.Subjects, p.EarlierHeads = p.Ended.Subjects, p.Ended.EarlierHeads
 	}
 	return p
 }
@@ -128,7 +156,36 @@ func (p shownPlan) seenBy(review host.Review) []rules.Subject {
 // Approvers returns those whose approvals have counted for a merged pull request. It returns false if it needed none, or is unknown.
 func (s *ShownPlans) Approvers(pr host.PullRequest) ([]string, bool) {
 	shown := s.find(pr.Number)
+	if len(shown.Authorizers) > 0 {
+		return shown.Authorizers, true
+	}
 	return shown.Approvers, shown.Approvers != nil && shown.Head == pr.Head
+}
+
+// listShowing returns the numbers of the pull requests whose comment has shown a difference of a cluster or of the rules, newest first.
+func (s *ShownPlans) listShowing(key, digest string) (numbers []int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, number := range slices.Backward(slices.Sorted(maps.Keys(s.plans))) {
+		if s.plans[number].Edits[key] == digest {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
+// addAuthorizers records whose approvals have counted for a merge.
+func (s *ShownPlans) addAuthorizers(pr host.PullRequest, names []string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	shown, isKnown := s.plans[pr.Number]
+	if !isKnown {
+		shown = shownPlan{Head: pr.Head, Base: pr.Base, Merged: time.Now()}
+	}
+	shown.Authorizers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(shown.Authorizers, names))))
+	return s.saveLocked(pr.Number, shown)
 }
 
 // listUnmerged returns the records of the pull requests that are not known to be merged, by number.
@@ -143,7 +200,8 @@ func (s *ShownPlans) listUnmerged() map[int]shownPlan {
 
 // endApprovals makes the reviews so far count for nothing more. merged is [shownPlan.Merged].
 func (s *ShownPlans) endApprovals(number int, merged time.Time) error {
-	shown := s.find(number)
+	shown := s.find(number).beforeMerge()
+	shown.Ended = endedPlan{Subjects: shown.Subjects, EarlierHeads: shown.EarlierHeads}
 	shown.Subjects = nil
 	shown.EarlierHeads = nil
 	shown.Merged = merged
@@ -155,6 +213,14 @@ func (s *ShownPlans) save(number int, shown shownPlan) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	// A review that began before the merge does not know them.
+	if earlier := s.plans[number]; earlier.Head == shown.Head {
+		shown.Authorizers = earlier.Authorizers
+	}
+	return s.saveLocked(number, shown)
+}
+
+func (s *ShownPlans) saveLocked(number int, shown shownPlan) error {
 	s.plans[number] = shown
 	if shown.Head == "" {
 		delete(s.plans, number)

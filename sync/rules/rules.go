@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/pathpattern"
-	"github.com/quorate/quorate/internal/printable"
 )
 
 // File is the name of the rules file at the root of the repository.
@@ -141,30 +140,23 @@ type Freeze struct {
 
 func (f Freeze) isActive(t time.Time) bool { return !t.Before(f.From) && t.Before(f.To) }
 
-// FindUnmatchedEnvironments warns of likely typos in path patterns. It reports each environment that has no cluster, provided that
-// some cluster has no environment. manifests maps each cluster name to the path of its manifest.
-func (r Rules) FindUnmatchedEnvironments(manifests map[string]string) []desired.Problem {
-	members := map[string][]string{}
+// Covers reports whether the manifest at path is in an environment, or the rules have none.
+func (r Rules) Covers(path string) bool {
+	return len(r.Environments) == 0 || r.EnvironmentFor(path).Name != ""
+}
+
+// FindUncovered returns an error for each cluster that is in no environment. With a typo in paths, it would have no window, no freeze
+// and no approvals. manifests maps each cluster name to the path of its manifest.
+func (r Rules) FindUncovered(manifests map[string]string) (problems []desired.Problem) {
 	for _, name := range slices.Sorted(maps.Keys(manifests)) {
-		environment := r.EnvironmentFor(manifests[name]).Name
-		members[environment] = append(members[environment], name)
-	}
-
-	unruled := members[""]
-	if len(unruled) == 0 {
-		return nil
-	}
-
-	var warnings []desired.Problem
-	for _, env := range r.Environments {
-		if len(members[env.Name]) == 0 {
-			warnings = append(warnings, desired.Problem{
+		if path := manifests[name]; !r.Covers(path) {
+			problems = append(problems, desired.Problem{
 				File:     File,
-				Severity: desired.Warning,
-				Message: fmt.Sprintf("environment %s matches no manifest, and no rules apply to %s; check its paths",
-					env.Name, printable.JoinFirst(unruled, 3, ", ")),
+				Severity: desired.Error,
+				Message: fmt.Sprintf(`%s is in no environment, because no paths match %s; correct them, or end with an environment for paths: ["**"]`,
+					name, path),
 			})
 		}
 	}
-	return warnings
+	return problems
 }

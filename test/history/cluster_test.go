@@ -136,11 +136,7 @@ func (c *cluster) recordStates() {
 	if len(c.kube.readyPods()) == appReplicas {
 		c.kube.completeAt = time.Now()
 	}
-	perNode := map[string]int{}
-	for _, node := range c.kube.readyPods() {
-		perNode[node]++
-		c.kube.mostOnOneNode = max(c.kube.mostOnOneNode, perNode[node])
-	}
+	c.recordFullestNode()
 	if c.operator.head().isStopped() {
 		c.begunAt = time.Time{}
 	}
@@ -576,4 +572,13 @@ func (c *cluster) count(g *group, matches func(*instance) bool) (n int) {
 		}
 	}
 	return n
+}
+
+// recordFullestNode keeps the most ready pods of the application that one node has had during the change.
+func (c *cluster) recordFullestNode() {
+	perNode := map[string]int{}
+	for _, node := range c.kube.readyPods() {
+		perNode[node]++
+		c.kube.mostOnOneNode = max(c.kube.mostOnOneNode, perNode[node])
+	}
 }

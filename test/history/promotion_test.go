@@ -63,6 +63,7 @@ func (c *cluster) recordSettled() {
 	c.settledAt = time.Now()
 	c.hasSlot = false
 	c.kube.mostOnOneNode = 0
+	c.recordFullestNode() // the next change may evict a pod before the next tick
 
 	for _, g := range c.groups {
 		g.settleCapacity()

@@ -240,8 +240,8 @@ func driftOf(news drift.News) audit.Drift {
 	converted := audit.Drift{
 		Resource: news.Resource,
 		Field:    news.Path,
-		Found:    redact.HideSecret(keyPath, news.Have),
-		Wanted:   redact.HideSecret(keyPath, news.Want),
+		Found:    redact.Formatted(keyPath, news.Have),
+		Wanted:   redact.Formatted(keyPath, news.Want),
 	}
 
 	if event := news.Event; event != nil {

@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"hash/maphash"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
@@ -22,7 +21,7 @@ type ManifestEdit struct {
 	Object string `json:"object"`
 	// Path is written like that of a [diff.Setting].
 	Path string `json:"path"`
-	// Old and New are empty if the field is not set. They have passed [redact.HideSecret].
+	// Old and New are empty if the field is not set. They have passed [redact.Setting].
 	Old string `json:"old,omitempty"`
 	New string `json:"new,omitempty"`
 	// IsItem is set if the field is a list of strings, which loses the item Old or gains the item New.
@@ -142,8 +141,9 @@ func identifyObject(document any) (name, cluster string) {
 
 // ListEdits returns the fields that differ between two versions of the manifests, sorted by object and path.
 func ListEdits(before, after ManifestObjects) (edits []ManifestEdit) {
-	for _, object := range lists.UnionKeys(before, after) {
-		edits = append(edits, listEditsAt([]string{object}, before[object], after[object])...)
+	objects, _ := manifest.Edit{Old: map[string]any(before), New: map[string]any(after)}.Parts(manifest.Fields)
+	for _, object := range objects {
+		edits = append(edits, describeEdit(object)...)
 	}
 	return edits
 }
@@ -164,40 +164,30 @@ func ListPlannedEdits(plan diff.Plan) (edits []ManifestEdit) {
 		want, _ := change.Want.(topology.StoreFile)
 		before := yamldoc.ParseMap(have.Content)["spec"]
 		after := yamldoc.ParseMap(want.Content)["spec"]
-		edits = append(edits, listEditsAt([]string{object, "spec"}, before, after)...)
+		edits = append(edits, describeEdit(manifest.Edit{Path: []string{object, "spec"}, Old: before, New: after})...)
 	}
 	return edits
 }
 
-// listEditsAt compares the values at keyPath, which begins with the name of their object.
-func listEditsAt(keyPath []string, before, after any) (edits []ManifestEdit) {
-	if reflect.DeepEqual(before, after) {
-		return nil
+// describeEdit returns an edit as the fields and the items that it changes. Its path begins with the name of the object.
+func describeEdit(edit manifest.Edit) (edits []ManifestEdit) {
+	parts, isSplit := edit.Parts(func(value any) (map[string]any, bool) {
+		children, hasChildren := yamldoc.Children(value)
+		return children, hasChildren || yamldoc.IsEmpty(value)
+	})
+	for _, part := range parts {
+		edits = append(edits, describeEdit(part)...)
 	}
 
-	oldChildren, hadChildren := yamldoc.Children(before)
-	newChildren, hasChildren := yamldoc.Children(after)
-	wasNested := hadChildren || yamldoc.IsEmpty(before)
-	isNested := hasChildren || yamldoc.IsEmpty(after)
-
-	oldItems, hadItems := before.([]any)
-	newItems, hasItems := after.([]any)
-	wasList := hadItems || before == nil
-	isList := hasItems || after == nil
-
-	switch {
-	case wasNested && isNested:
-		for _, key := range lists.UnionKeys(oldChildren, newChildren) {
-			childPath := append(slices.Clone(keyPath), key)
-			edits = append(edits, listEditsAt(childPath, oldChildren[key], newChildren[key])...)
-		}
-	case wasList && isList:
-		edits = listItemEdits(keyPath, oldItems, newItems)
+	oldItems, hadItems := edit.Old.([]any)
+	newItems, hasItems := edit.New.([]any)
+	if !isSplit && (hadItems || edit.Old == nil) && (hasItems || edit.New == nil) {
+		edits = listItemEdits(edit.Path, oldItems, newItems)
 	}
 
 	// The value is plain, is empty, or has only changed its order.
-	if len(edits) == 0 {
-		return []ManifestEdit{newEdit(keyPath, before, after)}
+	if len(edits) == 0 && !reflect.DeepEqual(edit.Old, edit.New) {
+		return []ManifestEdit{newEdit(edit.Path, edit.Old, edit.New)}
 	}
 	return edits
 }
@@ -234,12 +224,7 @@ func newEdit(keyPath []string, before, after any) ManifestEdit {
 }
 
 func newEditValue(keyPath []string, value any) editValue {
-	text, isText := value.(string)
-	if !isText || text == "" {
-		text = redact.Setting(nil, value)
-	}
-
-	shown := editValue{text: printable.Shorten(redact.HideSecret(keyPath, text), maxEditText)}
+	shown := editValue{text: printable.Shorten(redact.Setting(keyPath[1:], value), maxEditText)}
 	if shown.isAbridged() {
 		shown.hash = maphash.String(hashSeed, fmt.Sprint(value))
 	}

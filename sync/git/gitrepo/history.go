@@ -137,6 +137,23 @@ func (r *Repo) MergeBases(a, b string) ([]string, error) {
 	})
 }
 
+// MergeBase returns the commit from which a Git host shows the changes of head to a reviewer. It returns "" if the mirror lacks either
+// commit, or if there is not exactly one.
+func (m *PullMirror) MergeBase(base, head string) (string, error) {
+	if !m.pulls.HasCommit(base) || !m.pulls.HasCommit(head) {
+		return "", nil
+	}
+
+	bases, err := m.pulls.MergeBases(base, head)
+	if err != nil && !errors.Is(err, ErrUnrelated) && !errors.Is(err, ErrTooLarge) {
+		return "", err
+	}
+	if len(bases) != 1 {
+		return "", nil
+	}
+	return bases[0], nil
+}
+
 // A comparison is a commit and one of its parents, which is zero for a root commit.
 type comparison struct{ parent, commit plumbing.Hash }
 
@@ -179,6 +196,42 @@ func (r *Repo) LastChange(line Line, head string, touches func(path string) bool
 			hash = parent
 		}
 		return "", fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxHistoryCommits)
+	})
+}
+
+// A Step is a commit on a [Line], with the parent that it is compared with and the paths in which they differ.
+type Step struct {
+	// Parent is empty for a root commit.
+	Parent, Commit string
+	Paths          []string
+}
+
+// ListSteps returns the commits of a line up to head, oldest first. It reads only the mirror, and fails with ErrTooLarge after 2000.
+func (r *Repo) ListSteps(line Line, head string) ([]Step, error) {
+	return withMirror(r, fmt.Sprintf("read the history of %.12s", head), func() (steps []Step, err error) {
+		for hash := plumbing.NewHash(head); line.has(hash); {
+			if len(steps) == maxHistoryCommits {
+				return nil, fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxHistoryCommits)
+			}
+			commit, err := r.resolveCommit(hash)
+			if err != nil {
+				return nil, err
+			}
+
+			step := Step{Commit: hash.String()}
+			parent := line.parentOf(commit)
+			if !parent.IsZero() {
+				step.Parent = parent.String()
+			}
+			if step.Paths, err = r.listChangedPaths(comparison{parent: parent, commit: hash}); err != nil {
+				return nil, err
+			}
+			steps = append(steps, step)
+			hash = parent
+		}
+
+		slices.Reverse(steps)
+		return steps, nil
 	})
 }
 

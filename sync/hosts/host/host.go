@@ -64,6 +64,12 @@ type Host interface {
 	// Merged returns the pull request that merged a commit into a branch, or ErrNotFound if none did.
 	Merged(ctx context.Context, branch, commit string) (PullRequest, error)
 
+	// Retargeted returns when a pull request last got another base branch, or zero if it never did.
+	Retargeted(ctx context.Context, number int) (time.Time, error)
+
+	// Protection returns what the branch's protection allows, as far as the credential may see that.
+	Protection(ctx context.Context, branch string) (Protection, error)
+
 	// RequiresStatus reports whether a commit can reach the branch only after the status with that context has
 	// succeeded. The error is [errors.ErrUnsupported] if the host has no such setting.
 	RequiresStatus(ctx context.Context, branch, status string) (bool, error)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -26,6 +27,9 @@ type forge interface {
 	// branchTip returns the commit that a branch points to.
 	branchTip(ctx context.Context, branch string) (string, error)
 	requiresStatus(ctx context.Context, branch, status string) (bool, error)
+	protection(ctx context.Context, branch string) (Protection, error)
+	// listRetargets returns the times at which a pull request got another base branch.
+	listRetargets(ctx context.Context, number, page int) (all []time.Time, next int, err error)
 	// findMergedPullRequest returns the pull request that merged a commit into a branch, or the zero value if none did.
 	findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error)
 

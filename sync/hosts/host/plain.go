@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
@@ -42,6 +43,12 @@ func (plainGit) PullRequest(context.Context, int) (PullRequest, error) {
 func (plainGit) Merged(context.Context, string, string) (PullRequest, error) {
 	return PullRequest{}, errNoPullRequests
 }
+
+func (plainGit) Retargeted(context.Context, int) (time.Time, error) {
+	return time.Time{}, errNoPullRequests
+}
+
+func (plainGit) Protection(context.Context, string) (Protection, error) { return Protection{}, nil }
 
 func (plainGit) RequiresStatus(context.Context, string, string) (bool, error) { return false, nil }
 

@@ -288,7 +288,7 @@ func (f Finding) showsValues() bool {
 
 	keyPath := strings.FieldsFunc(f.Path+" "+f.setting, func(r rune) bool { return strings.ContainsRune(".[] ", r) })
 	canShow := func(value string) bool {
-		return len(value) <= maxValueLength && redact.HideSecret(keyPath, value) == value
+		return len(value) <= maxValueLength && redact.Formatted(keyPath, value) == value
 	}
 	return canShow(f.Have) && canShow(f.Want)
 }

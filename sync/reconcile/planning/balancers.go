@@ -53,7 +53,7 @@ func (p Planner) findEmptiedBalancers(ctx context.Context, planned *draft) (name
 // need not wait for it: the successor of a renamed group can then be attached to them instead.
 func (d *draft) confirmEmptied(names []string) {
 	if len(names) > 0 {
-		effect := "leave load balancer " + printable.List(names) + " without a target"
+		effect := "leave " + printable.List(names) + " without a target, unless you list it under externalLoadBalancers of another group"
 		d.emptying = d.Confirmations.RequestOnce(confirm.EmptyBalancer, effect, names...)
 	}
 }

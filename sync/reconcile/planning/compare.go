@@ -279,6 +279,8 @@ func (d *draft) classifySecurity() {
 		manifest.Set{Documents: d.Cluster.RenderedManifests, Annotations: d.manifests.Annotations()},
 	)
 
+	d.Plan.LocateFindings(d.manifests.Locate)
+
 	// A restore that ran ahead of its manifests leaves an annotation that asks for nothing any more.
 	if d.Restore.Log.Has(d.Cluster.Policy.Restore.Text) && !d.Restore.IsActive() {
 		d.Plan.Security = slices.DeleteFunc(d.Plan.Security, func(finding security.Finding) bool {

@@ -24,10 +24,10 @@ import (
 // A Merge is what a pull request does to the manifests of one cluster.
 type Merge struct {
 	Result desired.Cluster
-	// Base is the cluster on the base branch. It is nil if the cluster is new, or if its manifests there are invalid.
+	// Base is the cluster as it was last authorised. It is nil if the cluster is new, or has never had valid manifests.
 	Base *desired.Cluster
-	// Peers are the clusters of the base branch in the environment of a new cluster.
-	Peers []desired.Cluster
+	// IsRepair is set if the base branch lacks valid manifests of the cluster, so that whatever is pending waits for this merge.
+	IsRepair bool
 }
 
 // A Proposal has the two plans of a pull request. Neither may be applied.
@@ -63,45 +63,39 @@ func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error
 		return proposal, nil // it cannot be merged, whoever approves it
 	}
 
-	// No commit describes a cluster that is adopted, or whose manifests are repaired. What runs takes the place of the base.
-	proposal.Difference, err = p.compareCommits(ctx, merge, live.State.HasControlPlane())
-	if errors.Is(err, errNoBase) {
-		proposal.Release = "adds or repairs the manifests of a cluster that exists"
-		return proposal, nil
-	}
+	difference, hasBase, err := p.CompareCommits(ctx, merge)
 	if err != nil {
 		return Proposal{}, err
 	}
+	proposal.Difference = difference
 
-	if merge.Base != nil {
+	// What runs takes the place of a base that no commit describes.
+	switch exists := live.State.HasControlPlane(); {
+	case exists && (!hasBase || merge.IsRepair):
+		proposal.Release = "adds or repairs the manifests of a cluster that exists"
+	case hasBase:
 		p.findRelease(ctx, &proposal, live, *merge.Base)
 	}
 	return proposal, ctx.Err()
 }
 
-var errNoBase = errors.New("the base branch does not describe the cluster")
-
-// compareCommits returns [Proposal.Difference]. exists says whether AWS has the cluster.
-func (p Planner) compareCommits(ctx context.Context, merge Merge, exists bool) (diff.Plan, error) {
+// CompareCommits returns [Proposal.Difference]. It reads nothing of the cluster from AWS. hasBase is false if the merge has none that
+// kops can render. The cluster then counts as new.
+func (p Planner) CompareCommits(ctx context.Context, merge Merge) (_ diff.Plan, hasBase bool, _ error) {
 	base, err := p.renderCommit(ctx, merge.Base)
-	if bootfiles.IsUnrenderable(err) || (merge.Base == nil && exists) {
-		return diff.Plan{}, errNoBase
-	}
-	if err != nil {
-		return diff.Plan{}, fmt.Errorf("render the base branch: %w", err)
+	hasBase = merge.Base != nil && err == nil
+	if err != nil && !bootfiles.IsUnrenderable(err) {
+		return diff.Plan{}, false, fmt.Errorf("render the base branch: %w", err)
 	}
 
 	merged, err := p.renderCommit(ctx, &merge.Result)
 	if err != nil {
-		return diff.Plan{}, fmt.Errorf("render the result of the merge: %w", err)
+		return diff.Plan{}, false, fmt.Errorf("render the result of the merge: %w", err)
 	}
 
-	// Peers are not rendered, because a fleet has a hundred.
-	var peers []manifest.Set
-	for _, peer := range merge.Peers {
-		peers = append(peers, manifest.Set{Documents: peer.Documents(), Annotations: peer.Annotations()})
-	}
-	return planner.BetweenCommits(base, merged, peers), nil
+	plan := planner.BetweenCommits(base, merged)
+	plan.LocateFindings(merge.Result.Locate)
+	return plan, hasBase, nil
 }
 
 // renderCommit returns a cluster as it is once its manifests are applied. cluster may be nil.
@@ -119,6 +113,11 @@ func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (pl
 		Topology:  rendered.Topology,
 		Manifests: manifest.Set{Documents: rendered.RenderedManifests, Annotations: cluster.Annotations()},
 		Policy:    diff.Policy{KeepUnwanted: !cluster.Policy.Prune, Rolling: cluster.Rolling, Stopped: cluster.Policy.Stopped},
+		Instructions: diff.Instructions{
+			RefreshImage:   cluster.ImageRefreshes(),
+			ReplaceVolumes: cluster.Policy.ReplaceVolumes,
+			Restore:        cluster.Policy.Restore.Text,
+		},
 	}, nil
 }
 
@@ -159,11 +158,17 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 	isAdded := func(id string) bool { return !slices.Contains(before.Confirm, id) }
 	isReleased := func(group topology.Ref) bool { return len(merged.Plan.Held[group]) == 0 }
 	isDropped := func(change diff.Change) bool { return change.Destroys() && !merged.Plan.Change(change.Ref).Destroys() }
+	isRunning := func(change diff.Change) bool {
+		have, exists := merged.State.Topology.Get(change.Ref)
+		return change.Effect == diff.Create && exists && topology.OwnershipOf(have) != topology.Shared
+	}
 	annotation := desired.FindEditedInstruction(base.manifests, merged.manifests)
 
 	switch {
 	case slices.ContainsFunc(after.Confirm, isAdded):
 		return "adds a confirmation"
+	case slices.ContainsFunc(difference.Changes, isRunning):
+		return "adds a resource that exists in AWS"
 	case annotation != "":
 		return "edits " + annotation
 	case before.Paused != "" && after.Paused == "":

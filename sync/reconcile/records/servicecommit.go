@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
@@ -18,6 +19,8 @@ type ServiceCommit struct {
 	Managed bool
 	// Revision has the first commit at which the service found these manifests. It is zero if it never had valid ones.
 	desired.Revision
+	// Hold is set if the service does not apply a later commit, because that lacks its approvals.
+	Hold condition.Condition
 
 	// later is a later commit with the same manifests, or "". After a force push, a clone has only this one.
 	later string
@@ -46,6 +49,12 @@ func ReadServiceCommit(ctx context.Context, store *state.Store) (ServiceCommit, 
 // it is behind if the service was killed.
 func newServiceCommit(stored status.Stored, settings desired.Settings) ServiceCommit {
 	service := ServiceCommit{Managed: true, Revision: settings.Service, serial: settings.Confirmations.Serial}
+	for _, why := range stored.Status.Conditions {
+		if why.Is(condition.NotApproved) {
+			service.Hold = why
+		}
+	}
+
 	switch {
 	case service.Commit == "":
 		service.Revision = desired.Revision{Commit: stored.Status.Commit, Digest: stored.Digest}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
@@ -83,6 +84,16 @@ func (p *Planner) Plan(ctx context.Context, merge planning.Merge, trustedStore b
 		return planned, err
 	}
 	return planned, p.UpgradeSteps.save(c.SpecDigest, planned.Live.UpgradeSteps)
+}
+
+// Compare returns the plan between two commits of the branch. It reads nothing of the cluster from AWS.
+func (p *Planner) Compare(ctx context.Context, merge planning.Merge) (_ diff.Plan, hasBase bool, _ error) {
+	p.Access.TrimClients(maxPullRequestClients)
+	planner, err := p.Access.Planner(ctx, merge.Result)
+	if err != nil {
+		return diff.Plan{}, false, err
+	}
+	return planner.CompareCommits(ctx, merge)
 }
 
 // liveFacts returns the last observed control-plane status of the merged cluster that has the name and region of a proposed

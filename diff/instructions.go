@@ -1,0 +1,32 @@
+package diff
+
+import (
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/topology"
+)
+
+// Instructions are the annotations whose effect depends on what AWS has when they are applied.
+type Instructions struct {
+	// RefreshImage has the values of quorate.dev/refresh-image that apply to each group.
+	RefreshImage map[topology.Ref]string
+	// ReplaceVolumes is quorate.dev/replace-volume, and Restore is quorate.dev/restore.
+	ReplaceVolumes []string
+	Restore        string
+}
+
+// RecordInstructions gives a plan between two commits the risks of the most that its new instructions can do. A refresh of the image
+// may find no newer AMI today, and replace every node if one is published while the commit waits for its window.
+func (p *Plan) RecordInstructions(have topology.Topology, before, after Instructions) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](have) {
+		if refresh, isKept := after.RefreshImage[group.Ref()]; isKept && refresh != before.RefreshImage[group.Ref()] {
+			p.laterRisks = append(p.laterRisks, rollRisk(group))
+		}
+	}
+
+	if len(lists.Subtract(after.ReplaceVolumes, before.ReplaceVolumes)) > 0 {
+		p.laterRisks = append(p.laterRisks, RiskQuorum, RiskDestructive)
+	}
+	if after.Restore != "" && after.Restore != before.Restore {
+		p.laterRisks = append(p.laterRisks, RiskRolling, RiskQuorum, RiskDestructive)
+	}
+}

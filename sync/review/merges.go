@@ -1,0 +1,252 @@
+package review
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rollouts"
+	"github.com/quorate/quorate/sync/rules"
+)
+
+// This file implements [authorization.Reviews]. It runs beside the reviews of open pull requests, and uses none of their state.
+
+// Assess returns the risks of the difference between two commits, as [clusterPlan.assessRisks] finds them for a pull request.
+func (s *Service) Assess(ctx context.Context, base *desired.Cluster, merged desired.Cluster) (authorization.Assessment, error) {
+	ctx, cancel := context.WithTimeout(ctx, planTimeout)
+	defer cancel()
+
+	difference, hasBase, err := s.cfg.Compare(ctx, planning.Merge{Result: merged, Base: base})
+	if bootfiles.IsUnrenderable(err) {
+		return authorization.Assessment{}, fmt.Errorf("%w: %w", authorization.ErrUnrenderable, err)
+	}
+	if err != nil {
+		return authorization.Assessment{}, err
+	}
+
+	assessed := authorization.Assessment{DependsOnAWS: base != nil && !hasBase}
+	counts := difference.Risks()
+	added := merged.Policy.Confirm
+	if base != nil {
+		added = lists.Subtract(added, base.Policy.Confirm)
+	}
+	for _, id := range added {
+		certain := confirmationRisks(id, true)
+		assessed.DependsOnAWS = assessed.DependsOnAWS || len(confirmationRisks(id, false)) > len(certain)
+		for _, risk := range certain {
+			counts[risk]++
+		}
+	}
+
+	assessed.Risks = slices.Sorted(maps.Keys(counts))
+	slices.Reverse(assessed.Risks)
+	assessed.Targets = findTargets([]diff.Plan{difference})
+	return assessed, nil
+}
+
+// hostTimeout bounds the requests for one difference, so that a Git host that hangs does not stop the polls.
+const hostTimeout = time.Minute
+
+// FindApproval searches for the pull request in which a difference had its approvals. It begins with those whose comment has shown
+// it, because a Git host may take a while to say which one has merged a commit.
+func (s *Service) FindApproval(ctx context.Context, query authorization.Query) (authorization.Approval, error) {
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	defer cancel()
+
+	needs := slices.Concat(query.Needs, query.MayNeed)
+	found := authorization.Approval{Missing: "no pull request has merged it, and it needs " + strings.TrimSuffix(needs.String(), ".")}
+	judged := slices.Clone(query.Used)
+
+	for pr, err := range s.listCandidates(ctx, query) {
+		if err != nil {
+			return authorization.Approval{}, err
+		}
+		if slices.Contains(judged, pr.Number) {
+			continue
+		}
+		judged = append(judged, pr.Number)
+
+		if found, err = s.judgeMerge(ctx, query, pr); err != nil || found.Missing == "" {
+			return found, err
+		}
+	}
+	return found, nil
+}
+
+// listCandidates yields the pull requests that may have brought a difference.
+func (s *Service) listCandidates(ctx context.Context, query authorization.Query) func(func(host.PullRequest, error) bool) {
+	return func(yield func(host.PullRequest, error) bool) {
+		for _, number := range lists.Subtract(s.cfg.Shown.listShowing(query.Key, query.Digest), query.Used) {
+			pr, err := s.cfg.Host.PullRequest(ctx, number)
+
+			// The host may list it as open for a moment after the merge. One without changes of its own releases others only by its merge.
+			mayBeMerged := !pr.Closed && s.cfg.Shown.find(number).Difference != ""
+			isJustMerged := pr.Merged && (pr.MergedAt.IsZero() || time.Since(pr.MergedAt) < rollouts.MergeIndexTime)
+			isRelease := pr.Merged && s.cfg.Shown.find(number).Difference == ""
+			isCandidate := pr.Base == s.cfg.Branch && (mayBeMerged || isJustMerged || isRelease)
+			if (isCandidate || err != nil) && !errors.Is(err, host.ErrNotFound) && !yield(pr, err) {
+				return
+			}
+		}
+
+		for _, commit := range query.Commits {
+			pr, err := s.cfg.Host.Merged(ctx, s.cfg.Branch, commit)
+			if !errors.Is(err, host.ErrNotFound) {
+				yield(pr, err)
+				return
+			}
+		}
+	}
+}
+
+// judgeMerge counts the approvals of one pull request for a difference. An approval counts if the comment showed that difference at the
+// time, or else if the Git host did.
+func (s *Service) judgeMerge(ctx context.Context, query authorization.Query, pr host.PullRequest) (authorization.Approval, error) {
+	reviews, err := s.cfg.Host.Reviews(ctx, pr.Number)
+	if err != nil {
+		return authorization.Approval{}, err
+	}
+
+	needs := slices.Concat(query.Needs, query.MayNeed)
+	var approvers []rules.Approver
+	if shown := s.cfg.Shown.find(pr.Number).beforeMerge(); shown.Edits[query.Key] == query.Digest {
+		needs = slices.Concat(query.Needs, slices.DeleteFunc(slices.Clone(query.MayNeed), func(need rules.Requirement) bool {
+			_, wasShown := shown.Subjects[need.Subject]
+			return !wasShown && len(shown.Subjects) > 0
+		}))
+
+		reviewed := pr
+		reviewed.Head = shown.Head // GitLab rebases just before it merges
+		if approvers, err = s.findApprovers(ctx, []reviewedPull{{pr: reviewed, reviews: reviews, shown: shown}}); err != nil {
+			return authorization.Approval{}, err
+		}
+	}
+
+	unreadable, err := s.addTeams(ctx, approvers, rules.Teams(needs))
+	if err == nil && len(needs.Unmet(approvers)) > 0 && pr.Merged {
+		if approvers, err = s.findApproversOfDiff(ctx, query, pr, reviews, approvers); err == nil {
+			unreadable, err = s.addTeams(ctx, approvers, rules.Teams(needs))
+		}
+	}
+	if err != nil {
+		return authorization.Approval{}, err
+	}
+
+	switch result := checkRequirements(needs, approvers, unreadable); {
+	case result.err != nil:
+		return authorization.Approval{}, result.err
+	case result.unapproved != "":
+		return authorization.Approval{Number: pr.Number, Missing: fmt.Sprintf("in #%d, %s", pr.Number, result.why.Cause())}, nil
+	}
+	return authorization.Approval{Number: pr.Number}, s.cfg.Shown.addAuthorizers(pr, needs.ListCounted(approvers))
+}
+
+// findApproversOfDiff adds to known the reviewers who have approved a commit whose diff on the Git host was the difference. That needs no
+// record, so it also works for a merge while the service was down.
+func (s *Service) findApproversOfDiff(
+	ctx context.Context, query authorization.Query, pr host.PullRequest, reviews []host.Review, known []rules.Approver,
+) ([]rules.Approver, error) {
+	if query.Before == "" || !slices.ContainsFunc(reviews, func(review host.Review) bool { return review.Approved }) {
+		return known, nil
+	}
+
+	retargeted, err := s.cfg.Host.Retargeted(ctx, pr.Number)
+	if err != nil && !errors.Is(err, host.ErrNotFound) {
+		return nil, err
+	}
+
+	var subjects []rules.Subject
+	for _, need := range slices.Concat(query.Needs, query.MayNeed) {
+		subjects = append(subjects, need.Subject)
+	}
+
+	for _, review := range reviews {
+		if !review.Approved {
+			continue
+		}
+
+		approver := rules.Approver{Name: review.Author, Saw: subjects}
+		if approver.Objection, err = s.checkApprovalOfDiff(ctx, query, pr, review, retargeted); err != nil {
+			return nil, err
+		}
+
+		i := slices.IndexFunc(known, func(other rules.Approver) bool { return other.Name == review.Author })
+		switch {
+		case i < 0:
+			known = append(known, approver)
+		case approver.Objection == "":
+			known[i] = approver
+		}
+	}
+	return known, nil
+}
+
+// checkApprovalOfDiff returns why an approval is not one of the difference, or "" if it is.
+func (s *Service) checkApprovalOfDiff(
+	ctx context.Context, query authorization.Query, pr host.PullRequest, review host.Review, retargeted time.Time,
+) (objection string, _ error) {
+	reviewed := pr
+	reviewed.Head = review.Commit
+	if objection, err := host.CheckApproval(ctx, s.cfg.Host, reviewed, review); objection != "" || err != nil {
+		return objection, err
+	}
+	if !retargeted.IsZero() && !review.At.After(retargeted) {
+		return "another base branch", nil
+	}
+
+	if _, err := s.cfg.Repository.Fetch(ctx, "refs/heads/"+s.cfg.Branch, query.Head); err != nil {
+		return "", err
+	}
+
+	// A host may delete the ref after the merge. The branch then has the commit, unless it was squashed.
+	if _, err := s.cfg.Repository.Fetch(ctx, pr.HeadRef, pr.Head); errors.Is(err, gitrepo.ErrUnreachable) || errors.Is(err, gitrepo.ErrAuth) {
+		return "", err
+	}
+	base, err := s.cfg.Repository.MergeBase(query.Before, review.Commit)
+	if err != nil || base == "" {
+		return "earlier commit", err
+	}
+
+	var versions [2]authorization.Version
+	for i, commit := range []string{base, review.Commit} {
+		if versions[i], err = s.readVersion(ctx, query.Key, commit); err != nil {
+			return "", err
+		}
+	}
+	if authorization.Digest(versions[0], versions[1]) != query.Digest {
+		return "another difference", nil
+	}
+	return "", nil
+}
+
+// readVersion returns what a commit says of a cluster or of the rules.
+func (s *Service) readVersion(ctx context.Context, key, commit string) (authorization.Version, error) {
+	if key == authorization.RulesKey {
+		file, err := s.loader.readRulesFile(commit)
+		if errors.Is(err, gitrepo.ErrTooLarge) {
+			err = nil
+		}
+		return authorization.Version{Rules: file.text}, err
+	}
+
+	var kops manifests.Kops
+	if s.cfg.Kops != nil {
+		kops.Expand = s.cfg.Kops(ctx).Expand
+	}
+	units, err := s.loader.readUnitsAt(commit, kops)
+	version, _ := authorization.FindCluster(units, key)
+	return version, err
+}
