@@ -17,9 +17,9 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
@@ -29,7 +29,7 @@ type localManifests struct {
 	units    map[string]manifests.Unit
 	clusters []desired.Cluster // only those whose files have no errors
 	problems []desired.Problem
-	rules    []gitrepo.File // the quorate.yaml files
+	rules    []layout.File // the quorate.yaml files
 }
 
 // invalidClusterNames returns the sorted names of the clusters whose files have errors.
@@ -48,7 +48,7 @@ func (m localManifests) invalidClusterNames() []string {
 // readManifests reads the manifests in files and folders. store is the state store for clusters without a configBase.
 // validate checks each cluster further, and may be nil.
 func readManifests(ctx context.Context, store string, validate desired.ValidateFunc, paths ...string) (localManifests, error) {
-	listing, rules, err := gitrepo.ListLocal(paths...)
+	listing, rules, err := layout.ListLocal(paths...)
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
@@ -59,7 +59,7 @@ func readManifests(ctx context.Context, store string, validate desired.ValidateF
 }
 
 // parseManifests is [readManifests] for the files of a listing.
-func parseManifests(ctx context.Context, listing gitrepo.Listing, store string, validate desired.ValidateFunc) localManifests {
+func parseManifests(ctx context.Context, listing layout.Listing, store string, validate desired.ValidateFunc) localManifests {
 	reader := manifests.Reader{
 		Validate: validate,
 		Expand:   access.ExpandTemplates(ctx),
@@ -70,7 +70,7 @@ func parseManifests(ctx context.Context, listing gitrepo.Listing, store string, 
 	local.clusters, local.problems = manifests.ValidClusters(local.units)
 
 	for _, refused := range listing.Refused {
-		if gitrepo.IsYAML(refused.Path) && listing.LocalName != nil {
+		if layout.IsYAML(refused.Path) && listing.LocalName != nil {
 			local.problems = append(local.problems, desired.Problem{
 				File:     listing.LocalName(refused.Path),
 				Severity: desired.Warning,
@@ -209,7 +209,7 @@ func listYAMLFiles(root string) ([]string, error) {
 		switch {
 		case entry.IsDir() && !isRoot && strings.HasPrefix(entry.Name(), "."):
 			return filepath.SkipDir
-		case !entry.IsDir() && (isRoot || gitrepo.IsYAML(path)):
+		case !entry.IsDir() && (isRoot || layout.IsYAML(path)):
 			files = append(files, path)
 		}
 		return nil

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/rules"
 )
 
 // checkRules returns the problems of quorate.yaml files: invalid rules, and environments that match none of the clusters.
-func checkRules(files []gitrepo.File, clusters []desired.Cluster) []desired.Problem {
+func checkRules(files []layout.File, clusters []desired.Cluster) []desired.Problem {
 	var problems []desired.Problem
 	for _, file := range files {
 		parsed, invalid := rules.Read(file.Data)

@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -89,7 +89,7 @@ func (s *selection) addFlags(cmd *cobra.Command) {
 
 // isClusterName reports whether an argument has the form of a cluster's name, and not that of a manifest's file.
 func isClusterName(arg string) bool {
-	return clusterNamePattern.MatchString(arg) && strings.Contains(arg, ".") && !gitrepo.IsYAML(arg)
+	return clusterNamePattern.MatchString(arg) && strings.Contains(arg, ".") && !layout.IsYAML(arg)
 }
 
 // completeClusterFlag returns the names of the clusters under the paths that the command line has so far.

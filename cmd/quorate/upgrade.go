@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/upgrade"
 )
@@ -123,7 +123,7 @@ func (o *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error)
 			return upgrade.Editor{}, fmt.Errorf("find the working copy of %s: %w", path, err)
 		}
 
-		root, found := gitrepo.FindWorkingCopy(absolute)
+		root, found := layout.FindWorkingCopy(absolute)
 		if !found {
 			editor.Partial = true
 			continue
@@ -135,7 +135,7 @@ func (o *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error)
 		}
 	}
 
-	listing, _, err := gitrepo.ListLocal(paths...)
+	listing, _, err := layout.ListLocal(paths...)
 	if err != nil {
 		return upgrade.Editor{}, fmt.Errorf("list the files of the working copy: %w", err)
 	}

@@ -47,6 +47,10 @@ var importRules = map[string]importRule{
 		"it asks kops for field names and types, and never sees the values of a manifest",
 	},
 	"desired/kopsspec": {[]string{"internal/printable"}, "it defines the manifest format, independently of how Quorate uses it"},
+	"desired/layout": {
+		[]string{"desired/kopsspec", "desired/templates", "internal/filetree"},
+		"it says which files form a cluster, wherever they are stored, and not what they mean",
+	},
 	"desired/rendering": {
 		[]string{
 			"desired/channel", "desired/kopsspec", "desired/terraform", "internal/instancetype", "internal/kopsbin", "internal/netutil",
@@ -264,9 +268,9 @@ var importRules = map[string]importRule{
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "apply/input", "desired", "diff/render", "internal/awsapi", "internal/awscall", "internal/batch",
-			"internal/clock", "internal/condition", "internal/durable", "internal/prices", "internal/printable", "internal/sandbox",
-			"internal/watchdog", "sync/...",
+			"actual/health", "apply", "apply/input", "desired", "desired/layout", "diff/render", "internal/awsapi", "internal/awscall",
+			"internal/batch", "internal/clock", "internal/condition", "internal/durable", "internal/prices", "internal/printable",
+			"internal/sandbox", "internal/watchdog", "sync/...",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
@@ -308,8 +312,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/reporting": {
 		[]string{
-			"apply", "desired", "internal/batch", "internal/condition", "internal/printable", "internal/watchdog", "sync/audit",
-			"sync/git/gitrepo", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/leader", "sync/promotion",
+			"apply", "desired", "internal/batch", "internal/condition", "internal/filetree", "internal/printable", "internal/watchdog",
+			"sync/audit", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/leader", "sync/promotion",
 			"sync/reconcile", "sync/reconcile/planning", "sync/status", "sync/view/statustext",
 		},
 		"it turns results into commit statuses, and does not decide when a cluster is reconciled",
@@ -397,11 +401,11 @@ var importRules = map[string]importRule{
 	},
 	"sync/review": {
 		[]string{
-			"apply", "desired", "desired/kopsspec", "desired/templates", "diff", "diff/manifest", "diff/render", "internal/condition",
-			"internal/confirm", "internal/kopsbin", "internal/lists", "internal/printable", "internal/topology", "internal/watchdog",
-			"sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host",
-			"sync/reconcile", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/state", "sync/status",
-			"sync/view/statustext",
+			"apply", "desired", "desired/kopsspec", "desired/layout", "desired/templates", "diff", "diff/manifest", "diff/render",
+			"internal/condition", "internal/confirm", "internal/filetree", "internal/kopsbin", "internal/lists", "internal/printable",
+			"internal/topology", "internal/watchdog", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/rollouts", "sync/rules",
+			"sync/state", "sync/status", "sync/view/statustext",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},
@@ -426,7 +430,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/upgrade": {
 		[]string{
-			"desired", "desired/channel", "desired/templates", "internal/kopsbin", "internal/lists", "sync/git/gitrepo",
+			"desired", "desired/channel", "desired/layout", "desired/templates", "internal/kopsbin", "internal/lists",
 			"sync/git/manifests",
 		},
 		"it edits files, and must not be able to reach a cluster",
@@ -435,17 +439,20 @@ var importRules = map[string]importRule{
 	// Git, Git hosts and rules.
 	"sync/git/changelog": {
 		[]string{
-			"diff", "internal/lists", "internal/printable", "internal/redact", "internal/topology", "internal/yamldoc",
-			"sync/git/gitrepo", "sync/git/manifests",
+			"desired/layout", "diff", "internal/filetree", "internal/lists", "internal/printable", "internal/redact",
+			"internal/topology", "internal/yamldoc", "sync/git/gitrepo", "sync/git/manifests",
 		},
 		"it compares the manifests of commits, and knows nothing of rollouts",
 	},
 	"sync/git/gitrepo": {
-		[]string{"desired/kopsspec", "desired/templates", "internal/netutil", "internal/printable", "internal/watchdog"},
-		"it knows Git and which files belong together, but not what the manifests mean",
+		[]string{"internal/filetree", "internal/netutil", "internal/printable", "internal/watchdog"},
+		"it knows refs, objects, merges and notes, and nothing of kops",
 	},
 	"sync/git/manifests": {
-		[]string{"desired", "desired/kopsspec", "desired/templates", "internal/condition", "sync/git/gitrepo"},
+		[]string{
+			"desired", "desired/kopsspec", "desired/layout", "desired/templates", "internal/condition", "internal/filetree",
+			"sync/git/gitrepo",
+		},
 		"it decodes the manifests of a commit, and does not depend on its callers",
 	},
 	"sync/git/signature": {nil, "it verifies the commits that sync/git/gitrepo has read, and does not access Git itself"},
@@ -528,10 +535,11 @@ var importRules = map[string]importRule{
 	// The command line.
 	"cmd/quorate": {
 		[]string{
-			"actual", "apply", "apply/restore", "desired", "desired/rendering", "desired/templates", "diff", "diff/render",
-			"internal/awsapi", "internal/awscall", "internal/cli", "internal/clock", "internal/condition", "internal/confirm",
-			"internal/groupstatus", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/lists",
-			"internal/permissions", "internal/prices", "internal/printable", "internal/topology", "sync/...",
+			"actual", "apply", "apply/restore", "desired", "desired/kopsspec", "desired/layout", "desired/rendering",
+			"desired/templates", "diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/cli", "internal/clock",
+			"internal/condition", "internal/confirm", "internal/groupstatus", "internal/kopsbin", "internal/kopskeys",
+			"internal/kopsstore", "internal/lists", "internal/permissions", "internal/prices", "internal/printable",
+			"internal/topology", "sync/...",
 		},
 		"it only handles flags, output and exit codes",
 	},
@@ -559,6 +567,10 @@ var importRules = map[string]importRule{
 		"it is an etcd client, and makes no decisions",
 	},
 	"internal/etcdstatus": {[]string{"internal/topology"}, "it has only the values that the etcd client takes and returns"},
+	"internal/filetree": {
+		[]string{"internal/printable"},
+		"sync/git/gitrepo and desired/layout share it, so that neither depends on the other",
+	},
 	"internal/keysample": {
 		nil,
 		"the backup reader and the etcd client share it to hash keys alike, without depending on each other",
@@ -772,8 +784,8 @@ var libraryRules = []struct {
 	},
 	{
 		"github.com/go-git/",
-		[]string{"sim/demo", "test/fleet", "sync/git/gitrepo"},
-		"only sync/git/gitrepo accesses Git; the demo and the fleet use it to simulate users who commit",
+		[]string{"desired/layout", "sim/demo", "test/fleet", "sync/git/gitrepo"},
+		"only sync/git/gitrepo accesses Git; the demo and the fleet use it to simulate users who commit, and desired/layout only matches ignore patterns",
 	},
 	{
 		"github.com/google/go-github/",

@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/watchdog"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
@@ -25,7 +25,7 @@ func (r *Reporter) ReportUnreadable(ctx context.Context, commit string, err erro
 
 	name := "quorate/manifests"
 	why := condition.Of(condition.CommitUnreadable, "why", err)
-	if errors.Is(err, gitrepo.ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		name = r.rollUpContext() // this summary status is replaced once --path is corrected
 		why = condition.Of(condition.FolderMissing, "path", r.cfg.Manifests.Path)
 	}

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/internal/lists"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
@@ -23,7 +23,7 @@ import (
 // occurrence of the old text, rereads all clusters that use the file, and keeps the replacement only if it had the intended
 // effect.
 type Editor struct {
-	Listing gitrepo.Listing
+	Listing layout.Listing
 	Reader  *manifests.Reader
 	// Store is the default state store, for clusters whose manifests name none.
 	Store string
@@ -76,13 +76,13 @@ func (e Editor) localName(path string) string {
 // An editSession is the state of one call of [Editor.Edit].
 type editSession struct {
 	Editor
-	files  map[string][]byte       // as edited so far
-	wanted map[Field]string        // the new values; a cluster is dropped if its version cannot be changed
-	units  map[string]gitrepo.Unit // by cluster
+	files  map[string][]byte      // as edited so far
+	wanted map[Field]string       // the new values; a cluster is dropped if its version cannot be changed
+	units  map[string]layout.Unit // by cluster
 }
 
 func (e Editor) newSession(changes []Change) editSession {
-	byFile := map[string]gitrepo.Unit{}
+	byFile := map[string]layout.Unit{}
 	for _, unit := range e.Listing.Units {
 		for _, f := range unit.Files {
 			byFile[e.localName(f.Path)] = unit
@@ -93,7 +93,7 @@ func (e Editor) newSession(changes []Change) editSession {
 	}
 
 	wanted := map[Field]string{}
-	units := map[string]gitrepo.Unit{}
+	units := map[string]layout.Unit{}
 	for _, change := range changes {
 		wanted[change.Field] = change.To
 		units[change.Cluster] = byFile[change.file]
@@ -146,7 +146,7 @@ func (s editSession) applyChange(change Change) error {
 
 // checkSideEffects returns an error if the trial edit of the file at path also changes a cluster, a version or an image that must
 // stay as it is.
-func (s editSession) checkSideEffects(edited gitrepo.Unit, path string, trial map[string][]byte) error {
+func (s editSession) checkSideEffects(edited layout.Unit, path string, trial map[string][]byte) error {
 	name := s.localName(path)
 	isOutsideUnit := edited.Path != "." && !strings.HasPrefix(path, edited.Path+"/")
 	if s.Partial && edited.Template != nil && isOutsideUnit {
@@ -205,9 +205,9 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 }
 
 // parseUnit parses a unit, the folder or file of a cluster's manifests, with the given files in place of its own.
-func (s editSession) parseUnit(unit gitrepo.Unit, files map[string][]byte) manifests.Unit {
-	listing := gitrepo.Listing{
-		Units:     []gitrepo.Unit{withFiles(unit, files)},
+func (s editSession) parseUnit(unit layout.Unit, files map[string][]byte) manifests.Unit {
+	listing := layout.Listing{
+		Units:     []layout.Unit{withFiles(unit, files)},
 		LocalName: s.Listing.LocalName,
 	}
 	return s.Reader.Read(listing, s.Store)[unit.Path]
@@ -226,7 +226,7 @@ func fieldValues(unit manifests.Unit) map[Field]string {
 }
 
 // sourceFiles lists the files that a unit is made from. The files that are most likely to set a value come first.
-func sourceFiles(unit gitrepo.Unit) (files []templates.File) {
+func sourceFiles(unit layout.Unit) (files []templates.File) {
 	for _, file := range unit.Files {
 		files = append(files, templates.File{Path: file.Path, Data: file.Data})
 	}
@@ -240,7 +240,7 @@ func sourceFiles(unit gitrepo.Unit) (files []templates.File) {
 
 // withFiles returns a copy of the unit with some files replaced. Each replacement changes the unit's hash, because the reader
 // caches units by their hash.
-func withFiles(unit gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
+func withFiles(unit layout.Unit, files map[string][]byte) layout.Unit {
 	replace := func(path string, data *[]byte) {
 		if edited, found := files[path]; found {
 			*data = edited

@@ -30,12 +30,12 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/test/framework/kopstest"
 	"github.com/quorate/quorate/test/framework/rendertest"
@@ -246,7 +246,7 @@ func etcdMain() {
 
 // readCluster returns the one cluster that a file or a folder describes.
 func readCluster(path string) (desired.Cluster, error) {
-	listing, _, err := gitrepo.ListLocal(path)
+	listing, _, err := layout.ListLocal(path)
 	if err != nil {
 		return desired.Cluster{}, err
 	}

@@ -262,7 +262,7 @@ func openRepository(t *testing.T, script string) (*Reader, string) {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
 
-	repo, err := gitrepo.Open(gitrepo.Config{URL: cmd.Dir, Dir: t.TempDir()})
+	repo, err := manifests.OpenBranch(gitrepo.Config{URL: cmd.Dir, Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,7 +272,7 @@ func openRepository(t *testing.T, script string) (*Reader, string) {
 
 	units := &manifests.Reader{Repository: repo}
 	reader := &Reader{
-		Repository: repo,
+		Repository: repo.Repo,
 		Units:      func(commit string) (map[string]manifests.Unit, error) { return units.At(commit, "") },
 	}
 	return reader, string(output)

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/desired/layout"
+	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
@@ -33,7 +34,7 @@ func (v version) hasFile(file string) bool {
 		return true
 	}
 	isInUnit := file == v.path || strings.HasPrefix(file, v.path+"/")
-	return isInUnit || gitrepo.DependsOn(v.inputs, file)
+	return isInUnit || layout.DependsOn(v.inputs, file)
 }
 
 // readVersion reads a cluster at a commit, which is empty for the parent of the first one. laterPath is where a later commit has
@@ -44,7 +45,7 @@ func (r *Reader) readVersion(commit, cluster, laterPath string) (version, error)
 	}
 
 	units, err := r.readUnits(commit)
-	if errors.Is(err, gitrepo.ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		return version{commit: commit}, nil
 	}
 	if err != nil {

@@ -128,7 +128,7 @@ func TestRedirectToAnotherHostIsNotFollowed(t *testing.T) {
 	edit := func(string) string { return "note\n" }
 	for name, operation := range map[string]func() error{
 		"a check":         func() error { _, err := r.Head(t.Context()); return err },
-		"a fetch":         func() error { _, err := openPulls(t, r, "").Fetch(t.Context(), "refs/pull/7/head", ""); return err },
+		"a fetch":         func() error { _, err := openPulls(t, r).Fetch(t.Context(), "refs/pull/7/head", ""); return err },
 		"a push":          func() error { return r.EditNote(t.Context(), "refs/notes/quorate", commit, edit) },
 		"the second push": func() error { return r.EditNote(t.Context(), "refs/notes/quorate", commit, edit) },
 	} {

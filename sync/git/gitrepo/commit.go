@@ -14,6 +14,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
 
+	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -121,7 +122,7 @@ func (r *Repo) File(commit, path string) ([]byte, error) {
 	}
 
 	file, err := findTreeEntry(r.store, c.TreeHash, path)
-	if errors.Is(err, ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		return nil, fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {

@@ -132,7 +132,7 @@ var remoteOperations = map[string]remoteOperation{
 		return err
 	},
 	"fetch": func(ctx context.Context, r *Repo, _ string) error {
-		m, err := r.OpenPullMirror(filepath.Join(r.cfg.Dir, "pulls"), "")
+		m, err := r.OpenPullMirror(filepath.Join(r.cfg.Dir, "pulls"))
 		if err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -33,9 +34,10 @@ var (
 	ErrTagMissing    = errors.New("the tag does not exist")
 	ErrCommitMissing = errors.New("no branch or tag contains the commit")
 	ErrNoCommit      = errors.New("the tag does not name a commit")
-	ErrPathMissing   = errors.New("the folder of clusters does not exist")
-	ErrTooLarge      = errors.New("the repository exceeds a limit of Quorate")
-	ErrCorrupt       = errors.New("the local copy of the repository is damaged and will be cloned again")
+
+	// A fetch and a read of a [filetree.Tree] fail in the same classes, so that a caller needs one check for both.
+	ErrTooLarge = filetree.ErrTooLarge
+	ErrCorrupt  = filetree.ErrCorrupt
 )
 
 // DescribeExcess returns the part of an [ErrTooLarge] that names the limit, such as "a fetch of more than 100 bytes". It is short

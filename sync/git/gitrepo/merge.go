@@ -3,7 +3,6 @@ package gitrepo
 import (
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"sort"
 	"strings"
@@ -14,7 +13,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
 
-	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // A MergeResult is the result of a trial merge of a pull request into its base branch.
@@ -27,14 +26,14 @@ type MergeResult struct {
 	AlreadyMerged bool
 }
 
-// Merge merges head into base. The files that Quorate reads are merged as Git does, or reported as conflicts:
+// Merge merges head into base. The files in scope are merged as Git does, or reported as conflicts:
 //
 //   - if both sides changed a binary file, or one larger than [Limits.FileBytes];
 //   - if one side may have renamed a file that the other has edited;
 //   - if the commits have several common ancestors that disagree about a file.
 //
 // Any other file that both sides changed is taken from head. Its errors wrap ErrUnrelated, ErrMalformed, ErrTooLarge or ErrCorrupt.
-func (m *PullMirror) Merge(base, head string) (MergeResult, error) {
+func (m *PullMirror) Merge(base, head string, scope Scope) (MergeResult, error) {
 	repo := m.pulls
 	return withMirror(repo, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
 		ancestors, err := findMergeBases(repo.store, plumbing.NewHash(base), plumbing.NewHash(head))
@@ -42,7 +41,7 @@ func (m *PullMirror) Merge(base, head string) (MergeResult, error) {
 			return MergeResult{}, err
 		}
 
-		trial := trialMerge{repo: repo, scope: newMergeScope(repo.store, repo.cfg.Limits, m.path), ancestors: ancestors}
+		trial := trialMerge{repo: repo, scope: newMergeScope(repo.store, repo.cfg.Limits, scope), ancestors: ancestors}
 		if trial.base, err = repo.resolveCommit(plumbing.NewHash(base)); err != nil {
 			return MergeResult{}, err
 		}
@@ -70,7 +69,7 @@ type trialMerge struct {
 
 // run merges until the scope has all that the result reads. A pull request can name a template that the base does not.
 func (t trialMerge) run() (MergeResult, error) {
-	if err := t.extendScope(t.base.TreeHash); err != nil {
+	if err := t.scope.extend(t.base.TreeHash); err != nil {
 		return MergeResult{}, err
 	}
 
@@ -83,7 +82,7 @@ func (t trialMerge) run() (MergeResult, error) {
 		}
 
 		known := len(t.scope.paths)
-		if err := t.extendScope(root); err != nil {
+		if err := t.scope.extend(root); err != nil {
 			return MergeResult{}, err
 		}
 		scopeGrew := len(t.scope.paths) != known
@@ -92,19 +91,6 @@ func (t trialMerge) run() (MergeResult, error) {
 		}
 	}
 	return MergeResult{}, fmt.Errorf("%w: too much to merge; rebase the pull request", ErrTooLarge)
-}
-
-// extendScope adds the files that are read in a root tree.
-func (t trialMerge) extendScope(root plumbing.Hash) error {
-	listing, err := t.repo.listUnits(root, t.scope.dir)
-	if errors.Is(err, ErrPathMissing) {
-		return nil // the pull request may add or remove the folder
-	}
-	if err != nil {
-		return err
-	}
-	t.scope.addUnits(listing.Units)
-	return nil
 }
 
 // commit stores the merged root tree as a commit, and returns it with the conflicts.
@@ -119,7 +105,7 @@ func (t trialMerge) commit(merge *merger, root plumbing.Hash) (MergeResult, erro
 	}
 
 	for i, file := range conflicts {
-		conflicts[i] = quotePath(file)
+		conflicts[i] = filetree.QuotePath(file)
 	}
 	slices.Sort(conflicts)
 
@@ -163,108 +149,6 @@ func (t trialMerge) findAmbiguousFiles(ancestor *object.Commit, root plumbing.Ha
 		}
 	}
 	return ambiguous, nil
-}
-
-// A mergeScope is the part of a repository that Quorate reads, and in which a trial merge must therefore be exact.
-type mergeScope struct {
-	store  storer.EncodedObjectStorer
-	limits Limits
-	// dir is the folder that holds the clusters.
-	dir string
-	// paths are the files and folders that are known to be read, and parents the folders that lead to them.
-	paths, parents map[string]bool
-	// mentionsKops caches, by blob, whether a file may have a kops document.
-	mentionsKops map[plumbing.Hash]bool
-}
-
-func newMergeScope(store storer.EncodedObjectStorer, limits Limits, dir string) *mergeScope {
-	s := &mergeScope{
-		store:        store,
-		limits:       limits,
-		dir:          dir,
-		paths:        map[string]bool{},
-		parents:      map[string]bool{},
-		mentionsKops: map[plumbing.Hash]bool{},
-	}
-
-	s.addPath(rulesFile)
-	for ; dir != "."; dir = path.Dir(dir) {
-		s.addPath(path.Join(dir, IgnoreFile))
-	}
-	s.addPath(IgnoreFile)
-	return s
-}
-
-// addUnits adds the manifests of the units, and their templates, values and snippets.
-func (s *mergeScope) addUnits(units []Unit) {
-	for _, unit := range units {
-		for _, file := range unit.Files {
-			s.addPath(file.Path)
-		}
-		for _, file := range unit.Refused {
-			s.addPath(file.Path)
-		}
-		for _, input := range unit.Inputs {
-			s.addPath(input)
-		}
-	}
-}
-
-func (s *mergeScope) addPath(name string) {
-	s.paths[name] = true
-	for dir := path.Dir(name); !s.parents[dir]; dir = path.Dir(dir) {
-		s.parents[dir] = true
-	}
-}
-
-// overlaps reports whether name is, contains or is inside a path that is known to be read.
-func (s *mergeScope) overlaps(name string) bool {
-	if s.parents[name] {
-		return true
-	}
-	for !s.paths[name] && name != path.Dir(name) {
-		name = path.Dir(name)
-	}
-	return s.paths[name]
-}
-
-// mayRead reports whether there is any content with which a file or folder would be read.
-func (s *mergeScope) mayRead(name string) bool { return isInFolder(name, s.dir) || s.overlaps(name) }
-
-// reads reports whether a file is read, or might be if it were merged from the given versions.
-func (s *mergeScope) reads(file string, versions ...version) bool {
-	switch name := path.Base(file); {
-	case s.overlaps(file):
-		return true
-	case !isInFolder(file, s.dir):
-		return false
-	case name == IgnoreFile || name == templates.ConfigFile:
-		return true
-	}
-	return IsYAML(file) && slices.ContainsFunc(versions, s.mayHaveManifest)
-}
-
-// mayHaveManifest is true for a file that mentions kops, and for whatever cannot be read as a file.
-func (s *mergeScope) mayHaveManifest(file version) bool {
-	if !file.exists() {
-		return false
-	}
-	if result, known := s.mentionsKops[file.hash]; known {
-		return result
-	}
-
-	result := true
-	if data, err := readBlob(s.store, file.hash, s.limits.TotalBytes); err == nil {
-		result = mentionsKops(data)
-	}
-	s.mentionsKops[file.hash] = result
-	return result
-}
-
-// diffTrees returns the files that differ between two root trees and may be read.
-func (s *mergeScope) diffTrees(oldRoot, newRoot plumbing.Hash) (map[string]change, error) {
-	differ := treeDiffer{store: s.store, budget: maxCompared, include: s.mayRead}
-	return differ.diffTrees(oldRoot, newRoot)
 }
 
 // ErrMalformed means that a pull request has a tree that Git would never write.

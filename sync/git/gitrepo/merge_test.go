@@ -16,6 +16,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/test/framework/testsize"
 )
 
@@ -28,9 +29,9 @@ func mergeTrees(t *testing.T, o *origin, dir string, ancestor, base, head plumbi
 	proposed := o.propose(head)
 	tip := o.commitTree(base, fork)
 
-	m := openPulls(t, open(t, o.serve("").url()), dir)
+	m := openPulls(t, open(t, o.serve("").url()))
 	fetchPull(t, m, tip, proposed)
-	result, err := m.Merge(tip, proposed)
+	result, err := m.Merge(tip, proposed, scopeOf(dir))
 	return m, result, err
 }
 
@@ -63,14 +64,14 @@ func TestOnlyFilesThatAreReadCanConflict(t *testing.T) {
 		"other YAML inside the path":    {bothEdit("clusters/apps/a.yaml", text), ""},
 		"other YAML beside a cluster":   {bothEdit("clusters/a/a.yaml", text), "clusters/a/a.yaml"},
 		"a manifest":                    {bothEdit("clusters/a/groups/a.yaml", group), "clusters/a/groups/a.yaml"},
-		"the rules":                     {bothEdit(rulesFile, text), rulesFile},
-		"an ignore file above the path": {bothEdit(IgnoreFile, text), IgnoreFile},
+		"the rules":                     {bothEdit("quorate.yaml", text), "quorate.yaml"},
+		"an ignore file above the path": {bothEdit(layout.IgnoreFile, text), layout.IgnoreFile},
 		"a newly named template":        {headAdds(bothEdit("shared/a", text), "clusters/t/quorate-template.yaml", templateConfig("../../shared")), "shared/a"},
 
 		"a rename outside":                    {baseRenames("docs/a", "manual/a", text, text+"e: 5\n"), ""},
 		"a rename to a README":                {baseRenames("docs/a", "clusters/a/README.md", text, text+"e: 5\n"), ""},
 		"a rename to a manifest":              {baseRenames("docs/a", "clusters/a/a.yaml", group, group+"e: 5\n"), "docs/a"},
-		"a rename to the rules":               {baseRenames("docs/a", rulesFile, text, text+"e: 5\n"), "docs/a"},
+		"a rename to the rules":               {baseRenames("docs/a", "quorate.yaml", text, text+"e: 5\n"), "docs/a"},
 		"a rename of a manifest":              {baseRenames("clusters/a/a.yaml", "clusters/a/b.yaml", group, group+"e: 5\n"), "clusters/a/a.yaml"},
 		"a rename of what becomes a manifest": {baseRenames("docs/a", "clusters/a/groups/a.yaml", text, group), "docs/a"},
 		"a rename outside, and a new manifest": {
@@ -106,9 +107,9 @@ func TestCommonAncestorsThatDisagreeAreAConflict(t *testing.T) {
 		o.setRef(plumbing.NewHashReference(mainRef, base))
 		o.setRef(plumbing.NewHashReference(pullRef, proposed))
 
-		m := openPulls(t, open(t, o.dir), "")
+		m := openPulls(t, open(t, o.dir))
 		fetchPull(t, m, base.String(), proposed.String())
-		if result, err := m.Merge(base.String(), proposed.String()); err != nil || !slices.Equal(result.Conflicts, want) {
+		if result, err := m.Merge(base.String(), proposed.String(), scopeOf("")); err != nil || !slices.Equal(result.Conflicts, want) {
 			t.Errorf("%s: conflicts = %q, %v; want %q", file, result.Conflicts, err, want)
 		}
 	}
@@ -193,7 +194,7 @@ func TestMergeRefusesATreeBombOnlyInsideThePath(t *testing.T) {
 		return tree
 	}
 	for dir, want := range map[string]error{".": ErrTooLarge, "clusters": nil} {
-		m := newMerger(newMergeScope(o.repo.Storer, Limits{}.withDefaults(), dir))
+		m := newMerger(newMergeScope(o.repo.Storer, Limits{}.withDefaults(), scopeOf(dir)))
 		m.deadline = time.Now().Add(time.Hour)
 		if _, err := m.mergeRoots(bomb("1"), bomb("2"), bomb("3")); !errors.Is(err, want) {
 			t.Errorf("mergeRoots() with the path %q = %v, want %v", dir, err, want)
@@ -257,9 +258,9 @@ func TestAPullRequestWithAMalformedTreeIsNotMerged(t *testing.T) {
 			proposed := o.propose(o.treeOf(folder))
 
 			server := o.serve("")
-			m := openPulls(t, open(t, server.url()), "clusters")
+			m := openPulls(t, open(t, server.url()))
 			fetchPull(t, m, base, proposed)
-			if _, err := m.Merge(base, proposed); !errors.Is(err, want) {
+			if _, err := m.Merge(base, proposed, scopeOf("clusters")); !errors.Is(err, want) {
 				t.Errorf("Merge() = %v, want %v", err, want)
 			}
 		})

@@ -1,6 +1,7 @@
 package gitrepo
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -222,6 +223,9 @@ func (m *merger) readText(blob plumbing.Hash) (text string, ok bool, err error) 
 	m.bytesRead += int64(len(data))
 	return string(data), true, nil
 }
+
+// isBinary reports whether data has a NUL byte, which is Git's test.
+func isBinary(data []byte) bool { return bytes.IndexByte(data, 0) >= 0 }
 
 func (m *merger) writeObject(o object.Object) (plumbing.Hash, error) {
 	encoded, err := encodeObject(o)

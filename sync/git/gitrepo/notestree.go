@@ -12,6 +12,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
+
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 const (
@@ -158,7 +160,7 @@ func (n *Notes) Names(dir string) ([]string, error) {
 // Read returns a file of the notes ref. It returns fs.ErrNotExist if there is none, and fs.ErrInvalid above 4 MiB.
 func (n *Notes) Read(path string) ([]byte, error) {
 	file, err := findTreeEntry(n.store, n.root, path)
-	if errors.Is(err, ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		return nil, fmt.Errorf("%s beside the notes: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {
@@ -180,7 +182,7 @@ func (n *Notes) Read(path string) ([]byte, error) {
 func (n *Notes) Put(path string, data []byte) error {
 	names := strings.Split(path, "/")
 	inOwnFolder := len(names) >= 2 && len(names[0]) > 2
-	hasUnsafeName := slices.ContainsFunc(names, func(name string) bool { return !isSafeName(name) })
+	hasUnsafeName := slices.ContainsFunc(names, func(name string) bool { return !filetree.IsSafeName(name) })
 	if !inOwnFolder || hasUnsafeName {
 		return fmt.Errorf("%q cannot be a file beside notes", path)
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
+
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // maxTreeBytes bounds one tree object, which go-git decodes in memory.
@@ -44,7 +46,7 @@ func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.Tr
 	seen := make(map[string]bool, len(decoded.Entries))
 	for _, e := range decoded.Entries {
 		if seen[e.Name] {
-			return nil, fmt.Errorf("%w: one folder has two entries called %s", ErrTooLarge, quoteName(e.Name))
+			return nil, fmt.Errorf("%w: one folder has two entries called %s", ErrTooLarge, filetree.QuoteName(e.Name))
 		}
 		seen[e.Name] = true
 	}
@@ -56,7 +58,7 @@ func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPa
 	e := object.TreeEntry{Mode: filemode.Dir, Hash: root}
 	for name := range strings.SplitSeq(entryPath, "/") {
 		if e.Mode != filemode.Dir {
-			return object.TreeEntry{}, ErrPathMissing
+			return object.TreeEntry{}, filetree.ErrPathMissing
 		}
 		entries, err := readTree(store, e.Hash)
 		if err != nil {
@@ -65,7 +67,7 @@ func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPa
 
 		i := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return e.Name == name })
 		if i < 0 {
-			return object.TreeEntry{}, ErrPathMissing
+			return object.TreeEntry{}, filetree.ErrPathMissing
 		}
 		e = entries[i]
 	}
@@ -75,7 +77,7 @@ func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPa
 // findFolder returns the tree hash of the folder dir below root, or zero if there is no such folder.
 func findFolder(store storer.EncodedObjectStorer, root plumbing.Hash, dir string) (plumbing.Hash, error) {
 	e, err := findTreeEntry(store, root, dir)
-	if errors.Is(err, ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		return plumbing.ZeroHash, nil
 	}
 	if err != nil {

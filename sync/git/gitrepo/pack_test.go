@@ -17,6 +17,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/format/idxfile"
 	"github.com/go-git/go-git/v5/plumbing/object"
 
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/test/framework/testsize"
 )
 
@@ -74,14 +75,14 @@ func TestHugeFileIsRefusedAndTheClusterIsStillRead(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commitHugeFile(100)
 	r := openWith(t, Config{URL: o.serve("").url(), Dir: t.TempDir(), Limits: Limits{ObjectBytes: 1 << 20}})
-	var listing Listing
+	var listing layout.Listing
 	var err error
 	used := allocatedMiB(func() {
 		head(t, r)
-		listing, err = r.Units(hash, "")
+		listing, err = listUnits(r, hash, "")
 	})
 	if err != nil || len(listing.Units) != 1 || listing.Units[0].Path != "ha" {
-		t.Errorf("Units() = %+v, %v; want only the unit ha", listing, err)
+		t.Errorf("listUnits() = %+v, %v; want only the unit ha", listing, err)
 	}
 	if len(listing.Refused) != 1 || listing.Refused[0].String() != "big.yaml: the file is larger than 1048576 bytes" {
 		t.Errorf("refused = %v, want only big.yaml, for its size", listing.Refused)
@@ -187,10 +188,10 @@ func TestAMillionFilesAreRefusedInBoundedMemory(t *testing.T) {
 	var err error
 	used := allocatedMiB(func() {
 		head(t, r)
-		_, err = r.Units(hash, "")
+		_, err = listUnits(r, hash, "")
 	})
 	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "more than 250000 files and folders") {
-		t.Errorf("Units() = %v, want ErrTooLarge for the number of files and folders", err)
+		t.Errorf("listUnits() = %v, want ErrTooLarge for the number of files and folders", err)
 	}
 	if used > 800*raceAllocFactor {
 		t.Errorf("allocated %d MiB, want at most 800 times raceAllocFactor", used)

@@ -18,8 +18,8 @@ func TestLightweightAndAnnotatedTagsAreFollowed(t *testing.T) {
 		if c := head(t, r); c.Hash != first || c.Previous != "" {
 			t.Errorf("%v: head = %+v, want %s", kind, c, first)
 		}
-		if listing, err := r.Units(first, ""); err != nil || len(listing.Units) == 0 {
-			t.Errorf("%v: Units() = %v, %v; want at least one unit", kind, listing, err)
+		if listing, err := listUnits(r, first, ""); err != nil || len(listing.Units) == 0 {
+			t.Errorf("%v: listUnits() = %v, %v; want at least one unit", kind, listing, err)
 		}
 	}
 }
@@ -70,8 +70,8 @@ func TestPinnedCommitIsFetchedOnceAndSurvivesAForcePush(t *testing.T) {
 		if c := head(t, r); c.Hash != first || c.Previous != "" || s.requests.Load() != 0 {
 			t.Errorf("%s: head = %+v after %d requests, want the pinned commit and no requests", name, c, s.requests.Load())
 		}
-		if listing, err := r.Units(first, ""); err != nil || len(listing.Units) == 0 {
-			t.Errorf("%s: Units() = %v, %v; want at least one unit", name, listing, err)
+		if listing, err := listUnits(r, first, ""); err != nil || len(listing.Units) == 0 {
+			t.Errorf("%s: listUnits() = %v, %v; want at least one unit", name, listing, err)
 		}
 	}
 }

@@ -4,10 +4,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
+
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // Limits on what one fetch of a pull request adds to the base branch. See [Limits].
@@ -31,14 +32,11 @@ const baseRef = plumbing.ReferenceName("refs/base")
 // requests costs no new clone. Its methods may be called from several goroutines.
 type PullMirror struct {
 	branch, pulls *Repo
-	// path is the folder of the repository that holds the clusters; "." for all of it.
-	path        string
-	copyListing sync.Once
 }
 
-// OpenPullMirror prepares a mirror for pull requests below cacheDir, which must differ from [Config.Dir]. clustersPath is the
-// folder of the repository that holds the clusters; "" is the root. It does not contact the remote.
-func (r *Repo) OpenPullMirror(cacheDir, clustersPath string) (*PullMirror, error) {
+// OpenPullMirror prepares a mirror for pull requests below cacheDir, which must differ from [Config.Dir]. It does not contact
+// the remote.
+func (r *Repo) OpenPullMirror(cacheDir string) (*PullMirror, error) {
 	cfg := r.cfg
 	cfg.Dir = cacheDir
 	cfg.Limits.PackBytes = min(cfg.Limits.PackBytes, maxPullBytes)
@@ -50,7 +48,7 @@ func (r *Repo) OpenPullMirror(cacheDir, clustersPath string) (*PullMirror, error
 	if err != nil {
 		return nil, err
 	}
-	return &PullMirror{branch: r, pulls: pulls, path: cleanPath(clustersPath)}, nil
+	return &PullMirror{branch: r, pulls: pulls}, nil
 }
 
 // Fetch makes a ref of the remote readable, and returns its commit. want is the commit at which the Git host has listed the
@@ -99,9 +97,6 @@ func (m *PullMirror) fetchBranch(ctx context.Context, operation string, listed *
 			}
 			m.pulls.store.alternate = branch.store
 		}
-		if m.pulls.listed[m.path] == nil {
-			m.pulls.listed[m.path] = branch.listed
-		}
 
 		if err := m.pulls.store.SetReference(plumbing.NewHashReference(baseRef, branch.head)); err != nil {
 			return "", fmt.Errorf("record the base branch: %w", err)
@@ -114,8 +109,6 @@ func (m *PullMirror) fetchBranch(ctx context.Context, operation string, listed *
 type branchSnapshot struct {
 	head  plumbing.Hash
 	store *mirrorStore
-	// listed saves the first pull request a scan of the whole commit. It is nil in later snapshots.
-	listed *listingCache
 }
 
 // snapshotBranch fetches the branch unless it was last seen as listed. The caller holds the lock of the branch's mirror.
@@ -133,8 +126,6 @@ func (m *PullMirror) snapshotBranch(ctx context.Context, listed *plumbing.Refere
 		}
 		snapshot.head = branch.localRef(baseRef)
 	}
-
-	m.copyListing.Do(func() { snapshot.listed = branch.listingCacheOf(m.path).clone() })
 	return snapshot, nil
 }
 
@@ -155,16 +146,16 @@ func (m *PullMirror) needsCleanup() bool {
 	return len(sizes) >= maxPacks || total >= maxPullMirrorBytes
 }
 
-// Units is [Repo.Units] for a commit of the branch, of a pull request or of a merge.
-func (m *PullMirror) Units(commit, dir string) (Listing, error) {
+// ReadTree is [Repo.ReadTree] for a commit of the branch, of a pull request or of a merge.
+func (m *PullMirror) ReadTree(commit string, read func(filetree.Tree) error) error {
 	// A cleanup may have dropped the commit of a slow review. That is no damage, and must not cause the next cleanup.
 	_, err := withMirror(m.pulls, fmt.Sprintf("find commit %.12s", commit), func() (any, error) {
 		return nil, m.pulls.store.HasEncodedObject(plumbing.NewHash(commit))
 	})
 	if err != nil {
-		return Listing{}, err
+		return err
 	}
-	return m.pulls.Units(commit, dir)
+	return m.pulls.ReadTree(commit, read)
 }
 
 // File is [Repo.File] for a commit of the branch, of a pull request or of a merge.

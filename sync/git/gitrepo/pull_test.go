@@ -14,9 +14,9 @@ import (
 
 const mainRef, pullRef = "refs/heads/main", "refs/pull/7/head"
 
-func openPulls(t testing.TB, r *Repo, dir string) *PullMirror {
+func openPulls(t testing.TB, r *Repo) *PullMirror {
 	t.Helper()
-	m, err := r.OpenPullMirror(t.TempDir(), dir)
+	m, err := r.OpenPullMirror(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func TestFetchingAPullRequestDoesNotAffectTheBranch(t *testing.T) {
 	proposed := o.propose(o.tree(files{"a.yaml": "2"}))
 	tip := o.commit(files{"a.yaml": "3"})
 
-	m := openPulls(t, r, "")
+	m := openPulls(t, r)
 	fetchPull(t, m, tip, proposed)
 	if got := head(t, r); got.Hash != tip || got.Previous != fork {
 		t.Errorf("Head() = %+v, want it to report that main has moved", got)
@@ -67,7 +67,7 @@ func TestFetchingAPullRequestDoesNotAffectTheBranch(t *testing.T) {
 	unrelated := o.writeCommit(o.tree(someFiles), 1)
 	o.setRef(plumbing.NewHashReference(pullRef, unrelated))
 	fetchPull(t, m, tip, unrelated.String())
-	if _, err := m.Merge(tip, unrelated.String()); !errors.Is(err, ErrUnrelated) {
+	if _, err := m.Merge(tip, unrelated.String(), scopeOf("")); !errors.Is(err, ErrUnrelated) {
 		t.Errorf("Merge() of unrelated commits = %v, want ErrUnrelated", err)
 	}
 
@@ -92,7 +92,7 @@ func TestHistoryIsDownloadedOnceAndDoesNotCountForAPullRequest(t *testing.T) {
 
 		var m *PullMirror
 		start := func() {
-			m = openPulls(t, openWith(t, followed), "")
+			m = openPulls(t, openWith(t, followed))
 			m.pulls.cfg.Limits.PackBytes = historyBytes / 2
 		}
 		for _, step := range []struct {
@@ -102,7 +102,7 @@ func TestHistoryIsDownloadedOnceAndDoesNotCountForAPullRequest(t *testing.T) {
 			{"the start", start},
 			{"a restart", start},
 			{"the loss of the pull requests", func() { os.RemoveAll(m.pulls.dir) }},
-			{"damage to the pull requests", func() { m.Merge(o.head().String(), strings.Repeat("1", 40)) }},
+			{"damage to the pull requests", func() { m.Merge(o.head().String(), strings.Repeat("1", 40), scopeOf("")) }},
 			{"a failure of the host", func() {
 				server.failPacks.Store(true)
 				defer server.failPacks.Store(false)
@@ -116,7 +116,7 @@ func TestHistoryIsDownloadedOnceAndDoesNotCountForAPullRequest(t *testing.T) {
 			tip := o.commit(someFiles)
 			fetchPull(t, m, tip, proposed)
 			head(t, m.branch)
-			if _, err := m.Merge(tip, proposed); err != nil {
+			if _, err := m.Merge(tip, proposed, scopeOf("")); err != nil {
 				t.Fatalf("after %s: %v", step.name, err)
 			}
 			if downloads := server.sent.Load() / historyBytes; downloads != 1 {
@@ -130,7 +130,7 @@ func TestAPullRequestThatIsTooLargeIsDownloadedOnce(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(someFiles)
 	server := o.serve("")
-	m := openPulls(t, open(t, server.url()), "")
+	m := openPulls(t, open(t, server.url()))
 	m.pulls.cfg.Limits.PackBytes = 1000
 	large := o.propose(o.tree(files{"large": randomText(2000)}))
 
@@ -159,7 +159,7 @@ func TestPullRequestsAreReadWhileTheBranchIsFetched(t *testing.T) {
 	o := newOrigin(t)
 	base := o.commit(files{"a": "1"})
 	proposed := o.propose(o.tree(files{"a": "1", "b": "2"}))
-	m := openPulls(t, open(t, o.dir), "")
+	m := openPulls(t, open(t, o.dir))
 	fetchPull(t, m, base, proposed)
 
 	ctx, stop := context.WithCancel(t.Context())

@@ -1,17 +1,16 @@
-// Package gitrepo follows one branch, tag or commit of a Git repository and reads the manifests in its commits.
+// Package gitrepo follows one branch, tag or commit of a Git repository and reads the files of its commits.
 //
-// It keeps a bare mirror in a cache folder and reads manifests directly from Git objects. Nothing is checked out: no file
+// It keeps a bare mirror in a cache folder and reads files directly from Git objects. Nothing is checked out: no file
 // name of the repository becomes a path on this host, and no hook or program of the repository runs.
 //
 // Start with [Open]. The package has four parts:
 //
 //   - [Repo.Head] polls the remote (poll.go), and fetches into the mirror (mirror.go), which keeps its objects in packs (store.go).
-//   - [Repo.Units] finds the manifests of a commit (walk.go), and groups them into clusters (units.go).
+//   - [Repo.ReadTree] gives access to the files of a commit (tree.go).
 //   - A [PullMirror] fetches pull requests (pull.go), and merges them (merge.go).
 //   - [Repo.EditNote] writes Git notes (notes.go).
 //
 // Packs are indexed with go-git's scanner, because its parser loads every file of the history into memory and cannot be canceled.
-// Files are classified before they are counted, and the result is cached by hash, so a Git bomb costs no more than its objects.
 // Objects that a force push has dropped stay in the mirror until the cache is deleted. In a trial merge, a file that is added to
 // a folder which the other side has renamed stays where it was added, as in Git without merge.directoryRenames=true.
 package gitrepo
@@ -104,9 +103,8 @@ type Repo struct {
 
 	mu       netutil.Mutex
 	store    *mirrorStore
-	lastHead plumbing.Hash            // the last known head; kept here because the mirror may be deleted
-	corrupt  bool                     // a read failed: recreate the mirror at the next poll
-	listed   map[string]*listingCache // by the folder that was listed
+	lastHead plumbing.Hash // the last known head; kept here because the mirror may be deleted
+	corrupt  bool          // a read failed: recreate the mirror at the next poll
 	history  historyCache
 	tooLarge map[plumbing.ReferenceName]refusedFetch // by remote ref
 
@@ -151,7 +149,6 @@ func Open(cfg Config) (*Repo, error) {
 		cfg:      cfg,
 		endpoint: endpoint,
 		dir:      mirrorDir(cfg),
-		listed:   map[string]*listingCache{},
 		tooLarge: map[plumbing.ReferenceName]refusedFetch{},
 	}
 	r.notes = newNotesMirror(r)

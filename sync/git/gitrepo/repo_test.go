@@ -38,9 +38,9 @@ func TestTheHeadIsTheSameOverEveryTransport(t *testing.T) {
 			if diff := cmp.Diff(want, head(t, r)); diff != "" {
 				t.Errorf("head (-want +got):\n%s", diff)
 			}
-			listing, err := r.Units(hash, "clusters/")
+			listing, err := listUnits(r, hash, "clusters/")
 			if err != nil || len(listing.Units) != 1 {
-				t.Errorf("Units() = %v, %v; want one unit", listing, err)
+				t.Errorf("listUnits() = %v, %v; want one unit", listing, err)
 			}
 		})
 	}
@@ -168,7 +168,7 @@ func TestADamagedMirrorIsClonedAgain(t *testing.T) {
 				if got := head(t, restarted); got.Hash != want {
 					t.Errorf("head = %s, want %s", got.Hash, want)
 				}
-				if _, err := restarted.Units(want, ""); err != nil {
+				if _, err := listUnits(restarted, want, ""); err != nil {
 					t.Error(err)
 				}
 			})
@@ -203,13 +203,13 @@ func TestDamageFoundWhileReadingIsRepairedAtTheNextPoll(t *testing.T) {
 	hash := o.commit(someFiles)
 	r := open(t, o.dir)
 	head(t, r)
-	if _, err := r.Units(strings.Repeat("1", 40), ""); !errors.Is(err, ErrCorrupt) {
-		t.Fatalf("Units() of a commit that is not in the mirror = %v, want ErrCorrupt", err)
+	if _, err := listUnits(r, strings.Repeat("1", 40), ""); !errors.Is(err, ErrCorrupt) {
+		t.Fatalf("listUnits() of a commit that is not in the mirror = %v, want ErrCorrupt", err)
 	}
 	if got := head(t, r); got.Hash != hash || got.Previous != "" {
 		t.Errorf("head after the repair = %+v, want the same commit and no previous one", got)
 	}
-	if _, err := r.Units(hash, ""); err != nil {
+	if _, err := listUnits(r, hash, ""); err != nil {
 		t.Error(err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -168,7 +169,7 @@ func problemsOf(units map[string]manifests.Unit) string {
 
 func readLocal(t *testing.T, paths ...string) map[string]manifests.Unit {
 	t.Helper()
-	listing, _, err := gitrepo.ListLocal(paths...)
+	listing, _, err := layout.ListLocal(paths...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +193,7 @@ func writeFiles(t *testing.T, dir string, all files) {
 }
 
 // commitFiles creates a working copy with one commit, and a mirror of it.
-func commitFiles(t *testing.T, all files) (dir string, repo *gitrepo.Repo, commit string) {
+func commitFiles(t *testing.T, all files) (dir string, repo *manifests.Branch, commit string) {
 	t.Helper()
 	dir = t.TempDir()
 	writeFiles(t, dir, all)
@@ -201,7 +202,7 @@ func commitFiles(t *testing.T, all files) (dir string, repo *gitrepo.Repo, commi
 	if out, err := git.CombinedOutput(); err != nil {
 		t.Fatalf("git: %v: %s", err, out)
 	}
-	repo, err := gitrepo.Open(gitrepo.Config{URL: dir, Dir: t.TempDir()})
+	repo, err := manifests.OpenBranch(gitrepo.Config{URL: dir, Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
 // document is a kops document anywhere in a repository. It is either in a unit, the set of files that are read together as a
@@ -47,7 +47,7 @@ type documentIndex struct {
 
 // newIndex indexes the kops documents of all units and skipped files. expanded has the output of each unit's templates, and
 // localName translates paths for messages.
-func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, localName func(string) string) documentIndex {
+func (m *Reader) newIndex(listing layout.Listing, expanded []expansion, localName func(string) string) documentIndex {
 	index := documentIndex{
 		localName: localName,
 		byUnit:    map[string][]document{},
@@ -104,7 +104,7 @@ func (m *Reader) identifyCached(key string, data []byte) []kopsspec.Identity {
 // ignore".
 func (m *Reader) identifySkipped(data []byte) []kopsspec.Identity {
 	return m.identities.getOrCompute(fmt.Sprintf("skipped %x", sha256.Sum256(data)), func() []kopsspec.Identity {
-		if gitrepo.IgnoreMarker.Match(data) {
+		if layout.IgnoreMarker.Match(data) {
 			return nil
 		}
 		return identifyDocuments(data)

@@ -12,15 +12,15 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
 // A Reader reads the units of commits, and caches the results for unchanged files.
 type Reader struct {
 	Repository interface {
-		Units(commit, dir string) (gitrepo.Listing, error)
+		Units(commit, dir string) (layout.Listing, error)
 	}
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
@@ -67,13 +67,13 @@ func (m *Reader) AtWith(commit, store string, kops Kops) (map[string]Unit, error
 // unit also gets an error for each file elsewhere that is meant for one of its clusters. Such a file cannot be merged into the
 // cluster, because approval rules are tied to the cluster's folder. It cannot be ignored either,
 // because what it describes would be deleted.
-func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
+func (m *Reader) Read(listing layout.Listing, store string) map[string]Unit {
 	return m.readListing(listing, store, Kops{Expand: m.Expand, Schema: m.Schema})
 }
 
 // readListing expands the templates of each unit and decodes it. It then adds the errors for clusters that several units
 // describe, and for documents that are outside their cluster's unit.
-func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) map[string]Unit {
+func (m *Reader) readListing(listing layout.Listing, store string, kops Kops) map[string]Unit {
 	localName := listing.LocalName
 	if localName == nil {
 		localName = func(path string) string { return path }
@@ -85,7 +85,7 @@ func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) m
 
 	expanded := make([]expansion, len(listing.Units))
 	built := make([]Unit, len(listing.Units))
-	m.forEach(listing.Units, func(i int, source gitrepo.Unit) {
+	m.forEach(listing.Units, func(i int, source layout.Unit) {
 		expanded[i] = m.expandTemplates(source, kops.Expand)
 		if expanded[i].err != nil {
 			built[i] = newUnexpandedUnit(source, expanded[i].err, localName)
@@ -117,7 +117,7 @@ func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) m
 
 // forEach calls do for each unit, [Reader.Parallel] at a time. The first unit runs alone, so that the others can reuse the
 // schema that kops returns for it.
-func (m *Reader) forEach(units []gitrepo.Unit, do func(int, gitrepo.Unit)) {
+func (m *Reader) forEach(units []layout.Unit, do func(int, layout.Unit)) {
 	var tasks errgroup.Group
 	tasks.SetLimit(max(m.Parallel, 1))
 	for i, unit := range units {
@@ -135,7 +135,7 @@ func (m *Reader) forEach(units []gitrepo.Unit, do func(int, gitrepo.Unit)) {
 
 // buildCached is buildUnit with a cache. The result is not cached if kops failed to provide the schema.
 func (m *Reader) buildCached(
-	source gitrepo.Unit,
+	source layout.Unit,
 	expanded expansion,
 	store string,
 	schemaOf desired.SchemaFunc,
@@ -169,7 +169,7 @@ func (m *Reader) buildCached(
 
 // buildUnit decodes and validates the files and expanded templates of one unit. localName translates paths for messages.
 func (m *Reader) buildUnit(
-	source gitrepo.Unit,
+	source layout.Unit,
 	expanded expansion,
 	store string,
 	schemaOf desired.SchemaFunc,
@@ -195,7 +195,7 @@ func (m *Reader) buildUnit(
 		return nil
 	}
 	if bug := decode(); bug != nil {
-		source.Refused = append(source.Refused, gitrepo.UnreadablePath{Path: source.Path, Reason: bug.Error()})
+		source.Refused = append(source.Refused, layout.UnreadablePath{Path: source.Path, Reason: bug.Error()})
 	}
 	for _, refused := range source.Refused {
 		problems = append(problems, desired.Problem{File: localName(refused.Path), Severity: desired.Error, Message: refused.Reason})

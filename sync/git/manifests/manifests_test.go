@@ -5,16 +5,16 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
 // singleFileRepo is a fake repository that has the same single manifest in every commit.
 type singleFileRepo string
 
-func (text singleFileRepo) Units(string, string) (gitrepo.Listing, error) {
-	return gitrepo.Listing{Units: []gitrepo.Unit{{Path: "ha", Files: []gitrepo.File{{Path: "ha/cluster.yaml", Data: []byte(text)}}}}}, nil
+func (text singleFileRepo) Units(string, string) (layout.Listing, error) {
+	return layout.Listing{Units: []layout.Unit{{Path: "ha", Files: []layout.File{{Path: "ha/cluster.yaml", Data: []byte(text)}}}}}, nil
 }
 
 func TestNoManifestCrashesTheService(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
 var errNotExpanded = errors.New("the templates are not expanded")
@@ -24,7 +24,7 @@ type expansion struct {
 }
 
 // expandTemplates expands a unit's templates. The result is cached unless kops could not be run.
-func (m *Reader) expandTemplates(unit gitrepo.Unit, expand templates.ExpandFunc) (result expansion) {
+func (m *Reader) expandTemplates(unit layout.Unit, expand templates.ExpandFunc) (result expansion) {
 	input := unit.Template
 	if input == nil || len(unit.Problems) > 0 {
 		return expansion{}
@@ -52,7 +52,7 @@ func (m *Reader) expandTemplates(unit gitrepo.Unit, expand templates.ExpandFunc)
 // output, because a template can re-encode an encrypted value and so hide it.
 func refuseEncryptedInputs(input *templates.Input) (problems []desired.Problem) {
 	const message = "the file is encrypted with SOPS, which Quorate does not decrypt; " +
-		"to exclude it, remove it from " + templates.ConfigFile + " and list it in " + gitrepo.IgnoreFile
+		"to exclude it, remove it from " + templates.ConfigFile + " and list it in " + layout.IgnoreFile
 
 	for _, file := range slices.Concat(input.Templates, input.Values, input.Snippets) {
 		if line, found := kopsspec.FindEncryptedLine(file.Data); found {
@@ -105,7 +105,7 @@ func misspellsIdentity(problem desired.Problem) bool {
 }
 
 // newUnexpandedUnit returns the Unit for templates that were not expanded, either on purpose or because kops failed.
-func newUnexpandedUnit(source gitrepo.Unit, cause error, name func(string) string) Unit {
+func newUnexpandedUnit(source layout.Unit, cause error, name func(string) string) Unit {
 	config := name(source.Template.Config)
 	if errors.Is(cause, errNotExpanded) {
 		return Unit{
@@ -128,7 +128,7 @@ func withLocalNames(problems []desired.Problem, name func(string) string) []desi
 
 // templateDocuments returns the documents of a templated unit: its Cluster, even if expansion failed, and the other documents
 // that the templates generate for that cluster.
-func (m *Reader) templateDocuments(source gitrepo.Unit, expanded expansion) []document {
+func (m *Reader) templateDocuments(source layout.Unit, expanded expansion) []document {
 	input := source.Template
 	if input == nil || input.Cluster == "" {
 		return nil

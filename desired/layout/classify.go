@@ -1,13 +1,11 @@
-package gitrepo
+package layout
 
 import (
 	"bytes"
-	"regexp"
-	"strings"
 
-	"github.com/go-git/go-git/v5/plumbing/filemode"
-
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // A class says whether a file or folder is of interest to a [walk].
@@ -40,7 +38,7 @@ type classifier struct {
 // hasCluster reports whether the entries are those of a cluster's folder.
 func (c classifier) hasCluster(entries []entry) (bool, error) {
 	for _, e := range entries {
-		if e.mode == filemode.Dir {
+		if e.mode == filetree.Dir {
 			continue
 		}
 		result, err := c.classify(e, 0)
@@ -83,11 +81,11 @@ func (c classifier) isKnownForeign(file entry) bool {
 // classifyByName returns the class of an entry if its name and mode decide it.
 func classifyByName(e entry) (result class, decided bool) {
 	switch {
-	case !isSafeName(e.name):
+	case !filetree.IsSafeName(e.name):
 		return classRelevant, true
 	case e.isHidden():
 		return classForeign, true
-	case e.mode == filemode.Dir:
+	case e.mode == filetree.Dir:
 		return classRelevant, false
 	case e.name == templates.ConfigFile:
 		return classCluster, true
@@ -98,7 +96,7 @@ func classifyByName(e entry) (result class, decided bool) {
 }
 
 func (c classifier) classifyContent(e entry, depth int) (class, error) {
-	if e.mode == filemode.Dir {
+	if e.mode == filetree.Dir {
 		return c.classifyFolder(e, depth)
 	}
 
@@ -108,14 +106,14 @@ func (c classifier) classifyContent(e entry, depth int) (class, error) {
 	}
 
 	// A group with a wrong apiVersion, or in UTF-16, must be reported even if the search has stopped at its limit.
-	mayBeBrokenGroup := mentionsKops(data) && (bytes.Contains(data, []byte("InstanceGroup")) || isBinary(data))
-	kinds := detectKinds(data)
+	mayBeBrokenGroup := kopsspec.MentionsKops(data) && (bytes.Contains(data, []byte("InstanceGroup")) || isBinary(data))
+	kinds := kopsspec.ScanKinds(data)
 	switch {
-	case kinds.cluster:
+	case kinds.Cluster:
 		return classCluster, nil
-	case kinds.kops || mayBeBrokenGroup || hasTemplateDocument(data):
+	case kinds.Kops || mayBeBrokenGroup || hasTemplateDocument(data):
 		return classRelevant, nil
-	case mentionsKops(data):
+	case kopsspec.MentionsKops(data):
 		return classMention, nil
 	}
 	return classForeign, nil
@@ -148,38 +146,3 @@ func (c classifier) classifyFolder(dir entry, depth int) (class, error) {
 
 // isBinary reports whether data has a NUL byte, which is Git's test. Text in UTF-16 has many.
 func isBinary(data []byte) bool { return bytes.IndexByte(data, 0) >= 0 }
-
-// documentKinds records whether a file contains any kops document, and whether it contains a Cluster.
-type documentKinds struct{ kops, cluster bool }
-
-var (
-	documentSeparator = regexp.MustCompile(`(?m)^---`)
-	commentLine       = regexp.MustCompile(`(?m)^\s*#.*$`)
-
-	// kopsVersion matches "apiVersion: kops.k8s.io/…" and the older "kops/…", and clusterKind matches "kind: Cluster". Both accept
-	// quotes, YAML's flow style and JSON.
-	kopsVersion = regexp.MustCompile(`(^|[\s{,"'])apiVersion["']?\s*:\s*["']?kops[./]`)
-	clusterKind = regexp.MustCompile(`(^|[\s{,"'])kind["']?\s*:\s*["']?Cluster["']?\s*([,}#\n\r]|$)`)
-)
-
-// detectKinds scans the text without decoding it, so that a file with a syntax error still reaches the decoder, which reports
-// the position of the error.
-func detectKinds(data []byte) documentKinds {
-	var kinds documentKinds
-	if !bytes.Contains(data, []byte("kops")) {
-		return kinds
-	}
-
-	const separator = "\x00"
-	text := strings.TrimPrefix(string(data), "\ufeff") // the byte order mark
-	text = documentSeparator.ReplaceAllString(text, separator)
-	for doc := range strings.SplitSeq(text, separator) {
-		doc = commentLine.ReplaceAllString(doc, "")
-		if !kopsVersion.MatchString(doc) {
-			continue
-		}
-		kinds.kops = true
-		kinds.cluster = kinds.cluster || clusterKind.MatchString(doc)
-	}
-	return kinds
-}

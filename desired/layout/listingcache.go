@@ -1,9 +1,10 @@
-package gitrepo
+package layout
 
 import (
+	"crypto/sha256"
 	"maps"
 
-	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // A listingCache carries results from the listing of one commit to that of the next, so that a push costs only as much as it
@@ -14,14 +15,14 @@ type listingCache struct {
 	// templated has the files that the [templateReader] read for each quorate-template.yaml, by its path.
 	templated map[string]*templateData
 	// unrelated is the set of blobs and trees in which a search found no kops documents.
-	unrelated map[plumbing.Hash]bool
+	unrelated map[filetree.Hash]bool
 	// classes has the results of the [classifier].
 	classes map[version]class
 }
 
 func newListingCache() *listingCache {
 	return &listingCache{
-		unrelated: map[plumbing.Hash]bool{},
+		unrelated: map[filetree.Hash]bool{},
 		classes:   map[version]class{},
 	}
 }
@@ -37,14 +38,6 @@ func (c *listingCache) clone() *listingCache {
 		unrelated: maps.Clone(c.unrelated),
 		classes:   maps.Clone(c.classes),
 	}
-}
-
-// listingCacheOf returns the cache for the listings of one folder. It starts a new one if the old one has grown too large.
-func (r *Repo) listingCacheOf(dir string) *listingCache {
-	if cache := r.listed[dir]; cache == nil || len(cache.unrelated)+len(cache.classes) > maxCachedHashes {
-		r.listed[dir] = newListingCache()
-	}
-	return r.listed[dir]
 }
 
 // A visit is what a [walk] found in one file or folder. The next walk reuses it if that entry is unchanged, and so reads only what
@@ -71,7 +64,7 @@ type visitKey struct {
 	depth   int
 
 	// ignores and besideCluster are from the [position] of an entry that is read.
-	ignores       plumbing.Hash
+	ignores       [sha256.Size]byte
 	besideCluster bool
 	// reason is why an entry is only searched.
 	reason string
@@ -84,7 +77,7 @@ type visitLog struct {
 	// previous has the previous walk's visits to the children of current, by path.
 	previous map[string]*visit
 	// unrelated stands in for the visits of searches that found nothing, and takes much less memory.
-	unrelated map[plumbing.Hash]bool
+	unrelated map[filetree.Hash]bool
 }
 
 func newVisitLog(cache *listingCache) visitLog {
@@ -99,7 +92,7 @@ func newVisitLog(cache *listingCache) visitLog {
 func (l *visitLog) markVolatile() { l.current.volatile = true }
 
 // markUnrelated records that the search in progress found nothing in a blob or tree.
-func (l *visitLog) markUnrelated(hash plumbing.Hash) {
+func (l *visitLog) markUnrelated(hash filetree.Hash) {
 	l.unrelated[hash] = true
 	l.current.children = nil
 }

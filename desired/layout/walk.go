@@ -1,17 +1,15 @@
-package gitrepo
+package layout
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"strings"
 
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/filemode"
-
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // rulesFile is the path of the file with the repository's rules. The file is read separately and belongs to no cluster.
@@ -23,7 +21,7 @@ const rulesFile = "quorate.yaml"
 // A walk skips what has not changed since the previous commit; see listingcache.go.
 type walk struct {
 	source source
-	limits Limits
+	limits limits
 	// isRulesFile recognizes the file with the rules, which the walk skips. By default that is the one at the root.
 	isRulesFile func(entry) bool
 	// isIgnored recognizes what a search skips because it is never committed. It may be nil.
@@ -62,9 +60,9 @@ func (f *findings) isEmpty() bool {
 // A manifest is a YAML file of the source. If it cannot be read, data is nil and refused says why.
 type manifest struct {
 	path    string
-	hash    plumbing.Hash
+	hash    filetree.Hash
 	data    []byte
-	kinds   documentKinds
+	kinds   kopsspec.Kinds
 	refused string
 
 	// isExternal marks a submodule or a link to a folder, either of which may contain instance groups.
@@ -85,12 +83,12 @@ type position struct {
 	besideCluster bool
 }
 
-func newWalk(files source, limits Limits, cache *listingCache) *walk {
+func newWalk(files source, limits limits, cache *listingCache) *walk {
 	return &walk{
 		source:      files,
 		limits:      limits,
 		isRulesFile: func(e entry) bool { return e.path == rulesFile },
-		classifier:  classifier{source: files, fileBytes: limits.FileBytes, known: cache.classes},
+		classifier:  classifier{source: files, fileBytes: limits.fileBytes, known: cache.classes},
 		visits:      newVisitLog(cache),
 		visited:     map[string]bool{},
 	}
@@ -107,7 +105,7 @@ func (w *walk) scanCommit(top entry) (findings, error) {
 		return findings{}, err
 	}
 
-	if err := w.searchParents(top.path, ".", w.limits.Depth); err != nil {
+	if err := w.searchParents(top.path, ".", w.limits.depth); err != nil {
 		return findings{}, err
 	}
 	return w.found, nil
@@ -115,7 +113,7 @@ func (w *walk) scanCommit(top entry) (findings, error) {
 
 // readFrom reads the manifests at or below start. The ignore files of the folders above it apply too.
 func (w *walk) readFrom(start entry) error {
-	if start.mode != filemode.Dir || start.path == "." {
+	if start.mode != filetree.Dir || start.path == "." {
 		return w.read(start, position{})
 	}
 
@@ -133,12 +131,12 @@ func (w *walk) read(e entry, at position) error {
 	}
 
 	switch {
-	case e.mode == filemode.Dir:
+	case e.mode == filetree.Dir:
 		return w.readFolder(e, at)
-	case e.mode == filemode.Submodule:
+	case e.mode == filetree.Submodule:
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: "submodules are not read", isExternal: true})
 		return nil
-	case e.mode == filemode.Symlink:
+	case e.mode == filetree.Symlink:
 		return w.refuseLink(e)
 	case IsYAML(e.name) || isKustomization(e.name):
 		return w.readFile(e)
@@ -149,13 +147,13 @@ func (w *walk) read(e entry, at position) error {
 
 // readFolder reads each entry of a folder. It fails if there are too many entries, or they are nested too deeply.
 func (w *walk) readFolder(dir entry, at position) error {
-	if at.depth > w.limits.Depth {
-		return fmt.Errorf("%w: folders nested deeper than %d at %s", ErrTooLarge, w.limits.Depth, dir.path)
+	if at.depth > w.limits.depth {
+		return fmt.Errorf("%w: folders nested deeper than %d at %s", filetree.ErrTooLarge, w.limits.depth, dir.path)
 	}
 	w.visited[dir.path] = true
 
 	entries, err := w.source.list(dir)
-	if errors.Is(err, ErrTooLarge) && at.depth > 0 {
+	if errors.Is(err, filetree.ErrTooLarge) && at.depth > 0 {
 		return w.refuse(dir, "the folder's listing is malformed or too large")
 	}
 	if err != nil {
@@ -163,8 +161,8 @@ func (w *walk) readFolder(dir entry, at position) error {
 	}
 
 	w.reading.entries += len(entries)
-	if w.reading.entries > w.limits.Entries {
-		return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
+	if w.reading.entries > w.limits.entries {
+		return fmt.Errorf("%w: more than %d files and folders", filetree.ErrTooLarge, w.limits.entries)
 	}
 
 	ignores, err := at.ignores.extend(w.source, dir.path, entries)
@@ -191,11 +189,11 @@ func (w *walk) readFolder(dir entry, at position) error {
 func (w *walk) readEntry(e entry, at position) error {
 	switch {
 	case at.ignores.matches(e) && !w.isRulesFile(e):
-		return w.search(e, "a "+IgnoreFile+" lists it", w.limits.Depth)
-	case !isSafeName(e.name):
+		return w.search(e, "a "+IgnoreFile+" lists it", w.limits.depth)
+	case !filetree.IsSafeName(e.name):
 		return w.refuse(e, "its name is not one a file can have here")
 	case e.isHidden():
-		return w.search(e, reasonHidden, w.limits.Depth)
+		return w.search(e, reasonHidden, w.limits.depth)
 	case at.besideCluster && e.isRegular(): // all YAML in a cluster's folder belongs to the cluster
 		return w.read(e, at)
 	}
@@ -205,7 +203,7 @@ func (w *walk) readEntry(e entry, at position) error {
 		return err
 	}
 	if class.isForeign() {
-		return w.search(e, reasonNotKops, w.limits.Depth)
+		return w.search(e, reasonNotKops, w.limits.depth)
 	}
 	return w.read(e, at)
 }
@@ -213,17 +211,17 @@ func (w *walk) readEntry(e entry, at position) error {
 // readFile adds a YAML file to the manifests, unless it has the comment "# quorate: ignore". A file that is too large, or a
 // Template under the wrong file name, is recorded as unreadable.
 func (w *walk) readFile(file entry) error {
-	data, err := w.source.readShared(file, w.limits.FileBytes)
-	if errors.Is(err, ErrTooLarge) {
-		return w.refuse(file, fmt.Sprintf("the file is larger than %d bytes", w.limits.FileBytes))
+	data, err := w.source.readShared(file, w.limits.fileBytes)
+	if errors.Is(err, filetree.ErrTooLarge) {
+		return w.refuse(file, fmt.Sprintf("the file is larger than %d bytes", w.limits.fileBytes))
 	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", file.path, err)
 	}
 
 	w.reading.bytes += int64(len(data))
-	if w.reading.bytes > w.limits.TotalBytes {
-		return fmt.Errorf("%w: manifests of more than %d bytes", ErrTooLarge, w.limits.TotalBytes)
+	if w.reading.bytes > w.limits.totalBytes {
+		return fmt.Errorf("%w: manifests of more than %d bytes", filetree.ErrTooLarge, w.limits.totalBytes)
 	}
 
 	// bytes.Contains spares most files the slower regular expression.
@@ -236,9 +234,9 @@ func (w *walk) readFile(file entry) error {
 
 	hash := file.hash
 	if hash.IsZero() { // a file on disk gets the hash that it would have in a commit
-		hash = plumbing.ComputeHash(plumbing.BlobObject, data)
+		hash = filetree.HashFile(data)
 	}
-	w.addManifest(manifest{path: file.path, hash: hash, data: data, kinds: detectKinds(data)})
+	w.addManifest(manifest{path: file.path, hash: hash, data: data, kinds: kopsspec.ScanKinds(data)})
 	return nil
 }
 
@@ -257,11 +255,11 @@ func (w *walk) refuseLink(link entry) error {
 // refuse records an entry that cannot be read. A folder or YAML file may contain instance groups, so it is kept with the
 // manifests of its folder, which blocks planning that cluster.
 func (w *walk) refuse(e entry, reason string) error {
-	if err := w.search(e, reason, w.limits.Depth); err != nil {
+	if err := w.search(e, reason, w.limits.depth); err != nil {
 		return err
 	}
 
-	if e.mode == filemode.Dir || IsYAML(e.name) {
+	if e.mode == filetree.Dir || IsYAML(e.name) {
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason})
 	} else {
 		w.addFindings(findings{refused: []UnreadablePath{{Path: e.path, Reason: reason}}})
@@ -281,7 +279,7 @@ const (
 	reasonNotKops = "it has no apiVersion: kops.k8s.io/v1alpha2 in UTF-8"
 )
 
-// searchFactor is how many times more than the [Limits] a search may read.
+// searchFactor is how many times more than the [limits] a search may read.
 const searchFactor = 4
 
 // refineReason replaces reasonNotKops, which holds for all that is foreign, if the name of an entry gives a better one.
@@ -324,7 +322,7 @@ func (w *walk) search(e entry, reason string, depth int) error {
 	}
 
 	// The result for a file with a YAML-like name depends on that name, and not only on the content.
-	dependsOnlyOnHash := !e.hash.IsZero() && (e.mode == filemode.Dir || !hasYAMLLikeName(e.name))
+	dependsOnlyOnHash := !e.hash.IsZero() && (e.mode == filetree.Dir || !hasYAMLLikeName(e.name))
 	if dependsOnlyOnHash && w.visits.unrelated[e.hash] {
 		return nil
 	}
@@ -333,7 +331,7 @@ func (w *walk) search(e entry, reason string, depth int) error {
 	skippedBefore := len(w.found.skipped)
 	var err error
 	switch {
-	case e.mode == filemode.Dir && depth > 0:
+	case e.mode == filetree.Dir && depth > 0:
 		err = w.searchFolder(e, reason, depth-1)
 	case e.isRegular():
 		err = w.searchFile(e, reason)
@@ -370,16 +368,13 @@ func (w *walk) searchFolder(dir entry, reason string, depth int) error {
 	return nil
 }
 
-// manifestStart matches a text whose first line, after comments, could be that of a kops document in YAML or JSON.
-var manifestStart = regexp.MustCompile(`\A\x{feff}?(\s*#.*\n)*\s*(---\s+(#.*\s+)*)*[\[{\s"]*(apiVersion|kind|metadata|spec)"?\s*:`)
-
 // searchFile records a file as skipped, with reason, if it mentions kops and is named or begins like a manifest.
 func (w *walk) searchFile(e entry, reason string) error {
 	if w.classifier.isKnownForeign(e) {
 		return nil
 	}
 
-	limit := w.limits.FileBytes
+	limit := w.limits.fileBytes
 	if hasYAMLLikeName(e.name) {
 		limit *= searchFactor
 	}
@@ -390,8 +385,8 @@ func (w *walk) searchFile(e entry, reason string) error {
 	w.searching.bytes += int64(len(data))
 
 	// Documentation and source code quote manifests, but do not begin like one.
-	mayBeManifest := hasYAMLLikeName(e.name) || manifestStart.Match(data)
-	if mayBeManifest && mentionsKops(data) {
+	mayBeManifest := hasYAMLLikeName(e.name) || kopsspec.BeginsLikeManifest(data)
+	if mayBeManifest && kopsspec.MentionsKops(data) {
 		skipped := SkippedFile{File: File{Path: e.path, Data: data}, Reason: reason}
 		w.addFindings(findings{skipped: []SkippedFile{skipped}})
 	}
@@ -401,7 +396,7 @@ func (w *walk) searchFile(e entry, reason string) error {
 // ignoreUnlessCorrupt returns err only if it is ErrCorrupt. Other search errors, such as a file that is too large or belongs
 // to another user, would not go away on a retry.
 func ignoreUnlessCorrupt(err error) error {
-	if errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, filetree.ErrCorrupt) {
 		return err
 	}
 	return nil
@@ -411,9 +406,4 @@ func ignoreUnlessCorrupt(err error) error {
 func hasYAMLLikeName(name string) bool {
 	name = strings.ToLower(name)
 	return strings.Contains(name, ".yaml") || strings.Contains(name, ".yml")
-}
-
-func mentionsKops(data []byte) bool {
-	const utf16 = "k\x00o\x00p\x00s"
-	return bytes.Contains(data, []byte("kops")) || bytes.Contains(data, []byte(utf16))
 }

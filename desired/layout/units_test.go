@@ -1,4 +1,4 @@
-package gitrepo
+package layout
 
 import (
 	"errors"
@@ -9,21 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/filemode"
-	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
-)
 
-func listUnits(t *testing.T, r *Repo, dir string) Listing {
-	t.Helper()
-	listing, err := r.Units(head(t, r).Hash, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return listing
-}
+	"github.com/quorate/quorate/internal/filetree"
+)
 
 func TestFilesAreGroupedAsDocumented(t *testing.T) {
 	for name, dir := range map[string]string{"grouping": "clusters", "root": ""} {
@@ -40,10 +30,9 @@ func TestFilesAreGroupedAsDocumented(t *testing.T) {
 				}
 				files[f.Name] = string(f.Data)
 			}
-			o := newOrigin(t)
-			o.commit(files)
+			o := newObjects()
 			var got strings.Builder
-			for _, u := range listUnits(t, open(t, o.dir), dir).Units {
+			for _, u := range listUnits(t, o.commit(o.tree(files)), dir).Units {
 				fmt.Fprintln(&got, u.Path)
 				for _, f := range u.Files {
 					fmt.Fprintf(&got, "\t%s\n", f.Path)
@@ -61,7 +50,7 @@ func TestFilesAreGroupedAsDocumented(t *testing.T) {
 
 func TestTheTreeHashChangesWithTheUnitAndWithNothingElse(t *testing.T) {
 	const unitPath = "clusters/ha"
-	base := map[string]string{unitPath + "/cluster.yaml": clusterDoc, unitPath + "/nodes.yaml": "a: 1\n", unitPath + "/notes.md": "x", "clusters/b.yaml": clusterDoc}
+	base := map[string]string{unitPath + "/cluster.yaml": someCluster, unitPath + "/nodes.yaml": "a: 1\n", unitPath + "/notes.md": "x", "clusters/b.yaml": someCluster}
 	with := func(change func(map[string]string)) map[string]string {
 		files := maps.Clone(base)
 		change(files)
@@ -75,9 +64,9 @@ func TestTheTreeHashChangesWithTheUnitAndWithNothingElse(t *testing.T) {
 		"a file is added":   {with(func(f map[string]string) { f[unitPath+"/more.yaml"] = "a: 1\n" }), true},
 		"a file is removed": {with(func(f map[string]string) { delete(f, unitPath+"/nodes.yaml") }), true},
 		"two files swap names": {with(func(f map[string]string) {
-			f[unitPath+"/cluster.yaml"], f[unitPath+"/nodes.yaml"] = "a: 1\n", clusterDoc
+			f[unitPath+"/cluster.yaml"], f[unitPath+"/nodes.yaml"] = "a: 1\n", someCluster
 		}), true},
-		"another unit is edited": {with(func(f map[string]string) { f["clusters/b.yaml"] = clusterDoc + "# edited\n" }), false},
+		"another unit is edited": {with(func(f map[string]string) { f["clusters/b.yaml"] = someCluster + "# edited\n" }), false},
 		"a text is edited":       {with(func(f map[string]string) { f[unitPath+"/notes.md"] = "y" }), false},
 		"nothing":                {base, false},
 	} {
@@ -86,12 +75,9 @@ func TestTheTreeHashChangesWithTheUnitAndWithNothingElse(t *testing.T) {
 				i := slices.IndexFunc(l.Units, func(u Unit) bool { return u.Path == unitPath })
 				return l.Units[i].TreeHash
 			}
-			o := newOrigin(t)
-			r := open(t, o.dir)
-			o.commit(base)
-			before := hash(listUnits(t, r, "clusters"))
-			o.commit(c.files)
-			if after := hash(listUnits(t, r, "clusters")); (before != after) != c.wantChange {
+			o := newObjects()
+			before := hash(listUnits(t, o.commit(o.tree(base)), "clusters"))
+			if after := hash(listUnits(t, o.commit(o.tree(c.files)), "clusters")); (before != after) != c.wantChange {
 				t.Errorf("hash went from %s to %s, want a change exactly if a manifest of the unit changed", before, after)
 			}
 		})
@@ -99,58 +85,59 @@ func TestTheTreeHashChangesWithTheUnitAndWithNothingElse(t *testing.T) {
 }
 
 func TestAPathMayBeOneFileAndMustExist(t *testing.T) {
-	o := newOrigin(t)
-	o.commit(map[string]string{"clusters/ha.yaml": clusterDoc, "clusters/b.yaml": clusterDoc})
-	r := open(t, o.dir)
-	got := listUnits(t, r, "./clusters/ha.yaml").Units
+	o := newObjects()
+	commit := o.commit(o.tree(files{"clusters/ha.yaml": someCluster, "clusters/b.yaml": someCluster}))
+	got := listUnits(t, commit, "./clusters/ha.yaml").Units
 	if len(got) != 1 || got[0].Files[0].Path != "clusters/ha.yaml" {
 		t.Errorf("units = %+v, want one unit with clusters/ha.yaml", got)
 	}
 	for _, dir := range []string{"cluster", "clusters/ha.yaml/x", "../clusters/none"} {
-		if _, err := r.Units(head(t, r).Hash, dir); !errors.Is(err, ErrPathMissing) {
-			t.Errorf("%s: error = %v, want %v", dir, err, ErrPathMissing)
+		if _, err := new(Lister).List(commit, dir); !errors.Is(err, filetree.ErrPathMissing) {
+			t.Errorf("%s: error = %v, want %v", dir, err, filetree.ErrPathMissing)
 		}
 	}
 }
 
 func TestAnEmptyFolderHasNoUnits(t *testing.T) {
-	o := newOrigin(t)
-	o.commit(map[string]string{"README.md": "x"})
-	if got := listUnits(t, open(t, o.dir), ""); len(got.Units)+len(got.Refused) != 0 {
+	o := newObjects()
+	commit := o.commit(o.tree(files{"README.md": "x"}))
+	if got := listUnits(t, commit, ""); len(got.Units)+len(got.Refused) != 0 {
 		t.Errorf("listing = %+v, want it empty", got)
 	}
 }
 
 func TestUnreadableEntriesAreRefusedWithAReason(t *testing.T) {
-	o := newOrigin(t)
-	blob := o.blob(clusterDoc)
-	entry := func(name string, mode filemode.FileMode, hash plumbing.Hash) object.TreeEntry {
-		return object.TreeEntry{Name: name, Mode: mode, Hash: hash}
+	o := newObjects()
+	blob := o.blob(someCluster)
+	entry := func(name string, mode filetree.Mode, hash filetree.Hash) filetree.Entry {
+		return filetree.Entry{Name: name, Mode: mode, Hash: hash}
 	}
 	ha := o.treeOf(
-		entry("cluster.yaml", filemode.Regular, blob),
-		entry("Makefile", filemode.Symlink, o.blob("../run.yaml")),
-		entry("groups.d", filemode.Symlink, o.blob("../vendor")),
-		entry("huge.yaml", filemode.Regular, o.blob(strings.Repeat("# x\n", 300))),
-		entry("link.yaml", filemode.Symlink, o.blob("../../../../etc/passwd")),
-		entry("more", filemode.Submodule, plumbing.NewHash(strings.Repeat("2", 40))),
-		entry("notes.md", filemode.Symlink, o.blob("../README.md")),
+		entry("cluster.yaml", filetree.Regular, blob),
+		entry("Makefile", filetree.Symlink, o.blob("../run.yaml")),
+		entry("groups.d", filetree.Symlink, o.blob("../vendor")),
+		entry("huge.yaml", filetree.Regular, o.blob(strings.Repeat("# x\n", 300))),
+		entry("link.yaml", filetree.Symlink, o.blob("../../../../etc/passwd")),
+		entry("more", filetree.Submodule, filetree.Hash{2}),
+		entry("notes.md", filetree.Symlink, o.blob("../README.md")),
 	)
-	o.commitTree(o.treeOf(
-		entry("ha", filemode.Dir, ha),
-		entry("folder", filemode.Symlink, o.blob("ha")),
-		entry("far.yaml", filemode.Symlink, o.blob("/etc/passwd")),
-		entry("vendor", filemode.Submodule, plumbing.NewHash(strings.Repeat("1", 40))),
-		entry("two\nlines.yaml", filemode.Regular, blob),
-		entry("..", filemode.Dir, ha),
-		entry("\x1b[31mred.yaml", filemode.Regular, blob),
-		entry("a\u200b.md", filemode.Regular, blob), // must not be mistaken for a.md, and blocks no cluster
-		entry(".git", filemode.Dir, ha),
-		entry("run.yaml", filemode.Executable, blob), // the executable bit is ignored
-	), plumbing.ZeroHash)
+	commit := o.commit(o.treeOf(
+		entry("ha", filetree.Dir, ha),
+		entry("folder", filetree.Symlink, o.blob("ha")),
+		entry("far.yaml", filetree.Symlink, o.blob("/etc/passwd")),
+		entry("vendor", filetree.Submodule, filetree.Hash{1}),
+		entry("two\nlines.yaml", filetree.Regular, blob),
+		entry("..", filetree.Dir, ha),
+		entry("\x1b[31mred.yaml", filetree.Regular, blob),
+		entry("a\u200b.md", filetree.Regular, blob), // must not be mistaken for a.md, and blocks no cluster
+		entry(".git", filetree.Dir, ha),
+		entry("run.yaml", filetree.Regular, blob),
+	))
 
-	r := openWith(t, Config{URL: o.dir, Dir: t.TempDir(), Limits: Limits{FileBytes: 1000}})
-	got := listUnits(t, r, "")
+	got, err := listWithin(limits{fileBytes: 1000}, commit, "")
+	if err != nil {
+		t.Fatal(err)
+	}
 	var lines []string
 	for _, u := range got.Units {
 		lines = append(lines, u.Path)
@@ -185,82 +172,80 @@ func TestUnreadableEntriesAreRefusedWithAReason(t *testing.T) {
 }
 
 func TestSymlinkInThePathIsNotFollowed(t *testing.T) {
-	o := newOrigin(t)
-	o.commitTree(o.treeOf(
-		object.TreeEntry{Name: "real", Mode: filemode.Dir, Hash: o.tree(someFiles)},
-		object.TreeEntry{Name: "clusters", Mode: filemode.Symlink, Hash: o.blob("real")},
-	), plumbing.ZeroHash)
-	r := open(t, o.dir)
-	if _, err := r.Units(head(t, r).Hash, "clusters/clusters"); !errors.Is(err, ErrPathMissing) {
-		t.Errorf("error = %v, want %v", err, ErrPathMissing)
+	o := newObjects()
+	commit := o.commit(o.treeOf(
+		filetree.Entry{Name: "real", Mode: filetree.Dir, Hash: o.tree(someFiles)},
+		filetree.Entry{Name: "clusters", Mode: filetree.Symlink, Hash: o.blob("real")},
+	))
+	if _, err := new(Lister).List(commit, "clusters/clusters"); !errors.Is(err, filetree.ErrPathMissing) {
+		t.Errorf("error = %v, want %v", err, filetree.ErrPathMissing)
 	}
 }
 
 func TestTreeBombsAreStoppedAtALimit(t *testing.T) {
-	nest := func(o *origin, width, depth int) plumbing.Hash {
+	nest := func(o *objects, width, depth int) filetree.Hash {
 		hash := o.tree(someFiles)
 		for range depth {
-			var entries []object.TreeEntry
+			var entries []filetree.Entry
 			for n := range width {
-				entries = append(entries, object.TreeEntry{Name: fmt.Sprintf("d%02d", n), Mode: filemode.Dir, Hash: hash})
+				entries = append(entries, filetree.Entry{Name: fmt.Sprintf("d%02d", n), Mode: filetree.Dir, Hash: hash})
 			}
 			hash = o.treeOf(entries...)
 		}
 		return hash
 	}
 	for name, c := range map[string]struct {
-		tree   func(*origin) plumbing.Hash
-		limits Limits
+		tree   func(*objects) filetree.Hash
+		limits limits
 	}{
-		"folders without end": {tree: func(o *origin) plumbing.Hash { return nest(o, 1, 40) }},
+		"folders without end": {tree: func(o *objects) filetree.Hash { return nest(o, 1, 40) }},
 		"ten to the power of ten": {
-			tree:   func(o *origin) plumbing.Hash { return nest(o, 10, 10) },
-			limits: Limits{Entries: 2000},
+			tree:   func(o *objects) filetree.Hash { return nest(o, 10, 10) },
+			limits: limits{entries: 2000},
 		},
 		"many manifests, one by one": {
-			tree:   func(o *origin) plumbing.Hash { return nest(o, 50, 1) },
-			limits: Limits{TotalBytes: 1000},
+			tree:   func(o *objects) filetree.Hash { return nest(o, 50, 1) },
+			limits: limits{totalBytes: 1000},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := newOrigin(t)
-			o.commitTree(c.tree(o), plumbing.ZeroHash)
-			r := openWith(t, Config{URL: o.dir, Dir: t.TempDir(), Limits: c.limits})
-			if _, err := r.Units(head(t, r).Hash, ""); !errors.Is(err, ErrTooLarge) {
-				t.Errorf("error = %v, want %v", err, ErrTooLarge)
+			o := newObjects()
+			commit := o.commit(c.tree(o))
+			if _, err := listWithin(c.limits, commit, ""); !errors.Is(err, filetree.ErrTooLarge) {
+				t.Errorf("error = %v, want %v", err, filetree.ErrTooLarge)
 			}
 		})
 	}
 }
 
 func TestFilesOfOtherToolsCountAgainstNoLimit(t *testing.T) {
-	o := newOrigin(t)
+	o := newObjects()
 	chart := "kind: Deployment\n" + strings.Repeat("# filler\n", 1000)
-	file := object.TreeEntry{Name: "a.yaml", Mode: filemode.Regular, Hash: o.blob(chart)}
-	folder := func(name string, tree plumbing.Hash) object.TreeEntry {
-		return object.TreeEntry{Name: name, Mode: filemode.Dir, Hash: tree}
+	file := filetree.Entry{Name: "a.yaml", Mode: filetree.Regular, Hash: o.blob(chart)}
+	folder := func(name string, tree filetree.Hash) filetree.Entry {
+		return filetree.Entry{Name: name, Mode: filetree.Dir, Hash: tree}
 	}
 	bomb := o.treeOf(file)
 	for range 50 {
 		bomb = o.treeOf(folder("a", bomb), folder("b", bomb))
 	}
 
-	for name, apps := range map[string]plumbing.Hash{
+	for name, apps := range map[string]filetree.Hash{
 		"large YAML":                  o.treeOf(file),
 		"YAML that mentions kops":     o.tree(files{"a.yaml": chart + "nodeSelector: {kops.k8s.io/instancegroup: a}\n"}),
 		"YAML beside a kustomization": o.tree(files{"a.yaml": chart, "kustomization.yaml": "resources: [a.yaml]\n"}),
 		"countless deep folders":      bomb,
 		"duplicate names":             o.treeOf(file, file),
 		"links and odd names": o.treeOf(
-			object.TreeEntry{Name: "a\nb.yaml", Mode: filemode.Regular, Hash: file.Hash},
-			object.TreeEntry{Name: "link.yaml", Mode: filemode.Symlink, Hash: o.blob("/etc/passwd")},
-			object.TreeEntry{Name: "module", Mode: filemode.Submodule, Hash: plumbing.Hash{1}},
+			filetree.Entry{Name: "a\nb.yaml", Mode: filetree.Regular, Hash: file.Hash},
+			filetree.Entry{Name: "link.yaml", Mode: filetree.Symlink, Hash: o.blob("/etc/passwd")},
+			filetree.Entry{Name: "module", Mode: filetree.Submodule, Hash: filetree.Hash{1}},
 		),
 	} {
 		root := o.treeOf(folder("apps", apps), folder("clusters", o.tree(files{"a/cluster.yaml": someCluster})))
 		// With a quorate.yaml, the service lists the whole repository as well as its own folder.
 		for _, dir := range []string{"", "clusters"} {
-			listing, err := listTree(newCommitTree(o.repo.Storer, root), dir, Limits{TotalBytes: 1000, Entries: 20}.withDefaults(), newListingCache())
+			listing, err := listWithin(limits{totalBytes: 1000, entries: 20}, o.commit(root), dir)
 			if err != nil || len(listing.Units) != 1 || len(listing.Units[0].Refused) > 0 {
 				t.Errorf("%s: listTree(%q) = %+v, %v; want one readable unit", name, dir, listing.Units, err)
 			}

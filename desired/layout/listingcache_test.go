@@ -1,21 +1,14 @@
-package gitrepo
+package layout
 
 import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/storer"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/test/framework/testsize"
-)
-
-const (
-	someCluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
-	someGroup   = "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\n"
 )
 
 func TestCachedListingEqualsAFreshListing(t *testing.T) {
@@ -30,7 +23,7 @@ func TestCachedListingEqualsAFreshListing(t *testing.T) {
 		{templates.ConfigFile, []string{"apiVersion: quorate.dev/v1\nkind: Template\ncluster: t.example.com\ntemplates: [../two.yaml]\n"}},
 	}
 	folders := []string{"", "clusters/", "clusters/a/", "clusters/a/b/", "clusters/.hidden/", "other/", "other/b/"}
-	o, random, files := newOrigin(t), rand.New(rand.NewPCG(1, 2)), map[string]string{"clusters/README": ""}
+	o, random, files := newObjects(), rand.New(rand.NewPCG(1, 2)), map[string]string{"clusters/README": ""}
 	caches := map[string]*listingCache{"": newListingCache(), "clusters": newListingCache()}
 	for step := range testsize.Choose(60, 400) {
 		choice := choices[random.IntN(len(choices))]
@@ -38,10 +31,10 @@ func TestCachedListingEqualsAFreshListing(t *testing.T) {
 		if delete(files, name); random.IntN(3) > 0 {
 			files[name] = choice.texts[random.IntN(len(choice.texts))]
 		}
-		tree := newCommitTree(o.repo.Storer, o.tree(files))
+		tree := newCommitTree(o.commit(o.tree(files)))
 		for dir, cache := range caches {
-			want, wantErr := listTree(tree, dir, Limits{}.withDefaults(), newListingCache())
-			got, err := listTree(tree, dir, Limits{}.withDefaults(), cache)
+			want, wantErr := listTree(tree, dir, defaultLimits, newListingCache())
+			got, err := listTree(tree, dir, defaultLimits, cache)
 			if d := cmp.Diff(want, got); d != "" || err != nil || wantErr != nil {
 				t.Fatalf("step %d changed %s; listings of %q differ or failed: %v, %v (-fresh +cached):\n%s", step, name, dir, wantErr, err, d)
 			}
@@ -49,30 +42,39 @@ func TestCachedListingEqualsAFreshListing(t *testing.T) {
 	}
 }
 
-type countingStore struct {
-	storer.EncodedObjectStorer
-	reads int
-}
-
-func (s *countingStore) EncodedObject(kind plumbing.ObjectType, hash plumbing.Hash) (plumbing.EncodedObject, error) {
-	s.reads++
-	return s.EncodedObjectStorer.EncodedObject(kind, hash)
-}
-
 func TestAListingReadsOnlyWhatChanged(t *testing.T) {
-	o, files, cache := newOrigin(t), map[string]string{}, newListingCache()
+	o, files, cache := newObjects(), map[string]string{}, newListingCache()
 	for i := range 30 {
 		files[fmt.Sprintf("clusters/%d/cluster.yaml", i)] = fmt.Sprint(someCluster, "# ", i)
 		files[fmt.Sprintf("apps/%d/deployment.yaml", i)] = fmt.Sprint("name: ", i)
 	}
-	var store *countingStore
 	for _, edit := range []string{"# before", "# after"} {
-		files["clusters/7/cluster.yaml"], store = someCluster+edit, &countingStore{EncodedObjectStorer: o.repo.Storer}
-		if listing, err := listTree(newCommitTree(store, o.tree(files)), "", Limits{}.withDefaults(), cache); err != nil || len(listing.Units) != 30 {
+		files["clusters/7/cluster.yaml"], o.reads = someCluster+edit, 0
+		if listing, err := listTree(newCommitTree(o.commit(o.tree(files))), "", defaultLimits, cache); err != nil || len(listing.Units) != 30 {
 			t.Fatal(len(listing.Units), err)
 		}
 	}
-	if store.reads != 7 {
-		t.Errorf("%d objects were read, want the root once, and two folders and one file twice: to classify and to read them", store.reads)
+	if o.reads != 7 {
+		t.Errorf("%d objects were read, want the root once, and two folders and one file twice: to classify and to read them", o.reads)
+	}
+}
+
+func TestAForkStartsWithWhatItsListerHasRead(t *testing.T) {
+	o := newObjects()
+	commit := o.commit(o.tree(someFiles))
+	var branch Lister
+	if _, err := branch.List(commit, "clusters/"); err != nil {
+		t.Fatal(err)
+	}
+
+	o.reads = 0
+	if _, err := branch.List(commit, "clusters"); err != nil {
+		t.Fatal(err)
+	}
+	warm := o.reads
+
+	o.reads = 0
+	if _, err := branch.Fork("./clusters").List(commit, "clusters"); err != nil || o.reads != warm {
+		t.Errorf("the fork read %d objects, with error %v; want %d, as its Lister does", o.reads, err, warm)
 	}
 }

@@ -1,4 +1,4 @@
-package gitrepo
+package layout
 
 import (
 	"bytes"
@@ -10,11 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/filemode"
-
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // templateData is a parsed template config with the files that it references. A template config (quorate-template.yaml) names
@@ -29,7 +27,7 @@ type templateData struct {
 
 	// config is the hash of the config file, and versions has one element for each of paths. Together they decide whether the
 	// scan of the next commit can reuse this result. used counts the entries and bytes that were read.
-	config   plumbing.Hash
+	config   filetree.Hash
 	versions []version
 	used     usage
 }
@@ -54,7 +52,7 @@ const (
 // outside the path that is read.
 type templateReader struct {
 	source source
-	limits Limits
+	limits limits
 	// previous is the result of readAll for the commit that was listed last.
 	previous map[string]*templateData
 }
@@ -76,7 +74,7 @@ func (r templateReader) readAll(manifests []manifest) (map[string]*templateData,
 
 		total = total.plus(template.used)
 		if !total.isWithin(r.limits, searchFactor) {
-			return nil, fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
+			return nil, fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", filetree.ErrTooLarge)
 		}
 	}
 	return templated, nil
@@ -99,7 +97,7 @@ func (r templateReader) readConfig(config manifest) (*templateData, error) {
 		template.paths = append(template.paths, ref.Path)
 
 		files, err := r.readReference(ref.Path, &template.used)
-		if errors.Is(err, ErrCorrupt) {
+		if errors.Is(err, filetree.ErrCorrupt) {
 			return nil, err
 		}
 		if err != nil {
@@ -134,7 +132,7 @@ func (r templateReader) findVersions(paths []string) (versions []version) {
 func (r templateReader) readReference(refPath string, used *usage) ([]templates.File, error) {
 	used.entries++
 	e, err := r.source.lookup(refPath)
-	if errors.Is(err, ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		return nil, fmt.Errorf(
 			"%s is not in the repository, or is behind a symbolic link; correct the path, which is relative to this file", refPath)
 	}
@@ -150,16 +148,16 @@ func (r templateReader) readInput(e entry, used *usage) ([]templates.File, error
 	case used.entries > maxInputEntries || used.bytes > maxInputBytes:
 		return nil, fmt.Errorf("the templates, values and snippets are more than %d files or %d bytes; name fewer",
 			maxInputEntries, maxInputBytes)
-	case e.path != "." && !isSafeName(e.name):
+	case e.path != "." && !filetree.IsSafeName(e.name):
 		return nil, fmt.Errorf("%s has a name that a file cannot have here; rename it", e.path)
 	case e.isRegular():
-		data, err := r.source.readShared(e, r.limits.FileBytes)
+		data, err := r.source.readShared(e, r.limits.fileBytes)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", e.path, err)
 		}
 		used.bytes += int64(len(data))
 		return []templates.File{{Path: e.path, Data: data}}, nil
-	case e.mode != filemode.Dir:
+	case e.mode != filetree.Dir:
 		return nil, fmt.Errorf("%s is a symbolic link or a submodule, which is not followed; name the file itself", e.path)
 	}
 
@@ -187,16 +185,14 @@ func (r templateReader) readInput(e entry, used *usage) ([]templates.File, error
 // DependsOn reports whether file is one of inputs or is below one. inputs are the template and ignore files, or their folders,
 // that a cluster depends on.
 func DependsOn(inputs []string, file string) bool {
-	return slices.ContainsFunc(inputs, func(input string) bool { return file == input || isInFolder(file, input) })
+	return slices.ContainsFunc(inputs, func(input string) bool { return file == input || filetree.IsInFolder(file, input) })
 }
-
-func isInFolder(file, dir string) bool { return dir == "." || strings.HasPrefix(file, dir+"/") }
 
 // applyTemplateConfigs makes each template config stand for its cluster, in place of the files that it references. It modifies all.
 func applyTemplateConfigs(all []manifest, templated map[string]*templateData) []manifest {
 	for i := range all {
 		if config := &all[i]; config.isTemplateConfig() {
-			config.kinds = documentKinds{kops: true, cluster: true}
+			config.kinds = kopsspec.Kinds{Kops: true, Cluster: true}
 			config.template = templated[config.path]
 		}
 	}
@@ -211,7 +207,7 @@ func withoutTemplateInputs(all []manifest) []manifest {
 	uses := findTemplateUses(all)
 	clusterDirs := map[string]bool{}
 	for _, file := range all {
-		if !file.kinds.cluster {
+		if !file.kinds.Cluster {
 			continue
 		}
 		if file.isTemplateConfig() || uses[file.path] == nil || hasLiteralClusterName(file.data) {
@@ -234,7 +230,7 @@ func isOnlyTemplateInput(file manifest, uses usesByCluster, clusterDirs map[stri
 			return use == usedAsTemplate || !hasLiteralClusterName(file.data)
 		}
 
-		isNestedCluster := file.kinds.cluster && dir != path.Dir(file.path)
+		isNestedCluster := file.kinds.Cluster && dir != path.Dir(file.path)
 		if clusterDirs[dir] && !isNestedCluster {
 			return false
 		}

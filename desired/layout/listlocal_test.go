@@ -1,4 +1,4 @@
-package gitrepo
+package layout
 
 import (
 	"os"

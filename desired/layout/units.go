@@ -1,4 +1,4 @@
-package gitrepo
+package layout
 
 import (
 	"cmp"
@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/object"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
@@ -78,52 +75,6 @@ type Listing struct {
 	LocalName func(path string) string
 }
 
-// Units returns the manifest files of a commit, grouped by cluster. dir is the folder, or the one file, to read; "" is the
-// repository root. It only reads the mirror, and only what differs from the commit that was listed last. Listings share the
-// data of their files, which must not be modified. Its errors wrap ErrPathMissing, ErrTooLarge or ErrCorrupt; after the last
-// one the next Head repairs the mirror.
-func (r *Repo) Units(commit, dir string) (Listing, error) {
-	return withMirror(r, fmt.Sprintf("list clusters of commit %.12s", commit), func() (Listing, error) {
-		c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
-		if err != nil {
-			return Listing{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
-		}
-		return r.listUnits(c.TreeHash, cleanPath(dir))
-	})
-}
-
-func (r *Repo) listUnits(root plumbing.Hash, dir string) (Listing, error) {
-	return listTree(newCommitTree(r.store, root), dir, r.cfg.Limits, r.listingCacheOf(dir))
-}
-
-// cleanPath returns the canonical form of a path from the repository root, which is ".".
-func cleanPath(name string) string { return path.Clean("./" + path.Clean("/"+name)) }
-
-// listTree returns the units below dir, and searches the rest of the commit for kops documents that are not read. It reuses
-// results from cache, and updates the cache on success.
-func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (Listing, error) {
-	top, err := tree.find(cleanPath(dir))
-	if err != nil {
-		return Listing{}, err
-	}
-
-	scan := newWalk(tree, limits, cache)
-	found, err := scan.scanCommit(top)
-	if err != nil {
-		return Listing{}, err
-	}
-
-	inputs := templateReader{source: tree, limits: limits, previous: cache.templated}
-	templated, err := inputs.readAll(found.manifests)
-	if err != nil {
-		return Listing{}, err
-	}
-
-	cache.root = scan.visits.current
-	cache.templated = templated
-	return buildListing(found, templated), nil
-}
-
 // buildListing groups the manifests that a walk has found by cluster. templated has the files of each template config, by its
 // path. A unit whose files are sources for Helm or Kustomize gets an error.
 func buildListing(found findings, templated map[string]*templateData) Listing {
@@ -146,7 +97,7 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 	listing := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
 	for _, file := range all {
-		if file.kinds.cluster {
+		if file.kinds.Cluster {
 			clusterDirs[path.Dir(file.path)] = true
 		}
 	}
@@ -159,7 +110,7 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 			filesByDir[dir] = append(filesByDir[dir], file)
 		case file.refused != "":
 			listing.Refused = append(listing.Refused, UnreadablePath{Path: file.path, Reason: file.refused})
-		case mentionsKops(file.data):
+		case kopsspec.MentionsKops(file.data):
 			listing.Skipped = append(listing.Skipped, SkippedFile{File: File{Path: file.path, Data: file.data}, Reason: reasonNotKops})
 		}
 	}
@@ -197,13 +148,13 @@ func belongsToUnit(file manifest, dir string, clusterDirs map[string]bool) bool 
 	case file.refused != "":
 		return clusterDirs[dir] // below a Cluster, an unreadable file may well hold instance groups
 	default:
-		return file.kinds.kops
+		return file.kinds.Kops
 	}
 }
 
 // splitIntoUnits returns one unit for all files, or one unit per file if there are several and each contains a Cluster.
 func splitIntoUnits(dir string, files []manifest) []Unit {
-	needsOthers := func(m manifest) bool { return !m.kinds.cluster || m.isTemplateConfig() }
+	needsOthers := func(m manifest) bool { return !m.kinds.Cluster || m.isTemplateConfig() }
 	if len(files) == 1 || slices.ContainsFunc(files, needsOthers) {
 		return []Unit{newUnit(dir, files)}
 	}

@@ -1,4 +1,4 @@
-package gitrepo
+package layout
 
 import (
 	"fmt"
@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
+
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // ListLocal returns the manifests in files and folders on disk, committed or not, grouped by cluster. A file given in paths is
@@ -23,13 +24,12 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	}
 
 	files := disk{base: base, inRepository: slices.ContainsFunc(args, func(a argument) bool { return a.inRepository })}
-	limits := Limits{}.withDefaults()
-	found, rulesFiles, err := files.scan(args, limits)
+	found, rulesFiles, err := files.scan(args)
 	if err != nil {
 		return Listing{}, nil, err
 	}
 
-	inputs := templateReader{source: files, limits: limits}
+	inputs := templateReader{source: files, limits: defaultLimits}
 	templated, err := inputs.readAll(found.manifests)
 	if err != nil {
 		return Listing{}, nil, err
@@ -48,8 +48,8 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 }
 
 // scan reads the manifests in the arguments, and searches around them. It also returns the files with the repository's rules.
-func (d disk) scan(args []argument, limits Limits) (found findings, rulesFiles []entry, err error) {
-	scan := newWalk(d, limits, newListingCache())
+func (d disk) scan(args []argument) (found findings, rulesFiles []entry, err error) {
+	scan := newWalk(d, defaultLimits, newListingCache())
 	for _, arg := range args {
 		scan.isRulesFile = func(e entry) bool {
 			if !arg.isRulesFile(e) {
@@ -69,7 +69,7 @@ func (d disk) scan(args []argument, limits Limits) (found findings, rulesFiles [
 		depth := 0
 		scan.isIgnored = nil
 		if arg.inRepository {
-			depth = limits.Depth
+			depth = defaultLimits.depth
 			scan.isIgnored = readGitignore(arg.root)
 		}
 		if err := scan.searchParents(d.relativePath(arg.resolved), d.relativePath(arg.root), depth); err != nil {
@@ -100,7 +100,7 @@ func readGitignore(root string) func(entry) bool {
 	matcher := gitignore.NewMatcher(patterns)
 	return func(e entry) bool {
 		relative, err := filepath.Rel(root, e.file)
-		return err == nil && matcher.Match(strings.Split(filepath.ToSlash(relative), "/"), e.mode == filemode.Dir)
+		return err == nil && matcher.Match(strings.Split(filepath.ToSlash(relative), "/"), e.mode == filetree.Dir)
 	}
 }
 
@@ -110,7 +110,7 @@ func (d disk) readArgument(scan *walk, arg argument) error {
 	named := entry{
 		name: filepath.Base(arg.resolved),
 		path: d.relativePath(arg.resolved),
-		mode: filemode.Dir,
+		mode: filetree.Dir,
 		file: arg.resolved,
 	}
 	if arg.isDir {

@@ -1,11 +1,9 @@
-package gitrepo
+package layout
 
 import (
 	"path"
 	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v4"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 )
@@ -27,12 +25,8 @@ type generator struct {
 	inputs []string
 }
 
-// maxGenerators bounds the generators whose inputs are compared with every cluster's files. maxKustomizationBytes is the size
-// of the largest kustomization that is parsed.
-const (
-	maxGenerators         = 5000
-	maxKustomizationBytes = 64 << 10
-)
+// maxGenerators bounds the generators whose inputs are compared with every cluster's files.
+const maxGenerators = 5000
 
 func findGenerators(all []manifest) (found []generator) {
 	for _, file := range all {
@@ -61,15 +55,9 @@ func findGenerators(all []manifest) (found []generator) {
 }
 
 // kustomizeInputs returns the YAML files among a kustomization's resources. Folders are left out, because each has its own
-// kustomization. Syntax errors are left for Kustomize to report.
+// kustomization.
 func kustomizeInputs(kustomization manifest) (inputs []string) {
-	var doc struct {
-		Resources []string `yaml:"resources"`
-	}
-	if len(kustomization.data) <= maxKustomizationBytes {
-		_ = yaml.Unmarshal(kustomization.data, &doc)
-	}
-	for _, resource := range doc.Resources {
+	for _, resource := range kopsspec.ListKustomizeResources(kustomization.data) {
 		if IsYAML(resource) {
 			inputs = append(inputs, path.Join(path.Dir(kustomization.path), resource))
 		}

@@ -1,6 +1,7 @@
-package gitrepo
+package layout
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"path"
@@ -8,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
+
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // IgnoreFile is the name of the file that lists what Quorate does not read as manifests in its folder and below, in the syntax
@@ -29,14 +30,14 @@ const (
 // ignoreRules are the patterns that apply in a folder, the outermost first, and a hash of the files that they are from.
 type ignoreRules struct {
 	patterns []gitignore.Pattern
-	hash     plumbing.Hash
+	hash     [sha256.Size]byte
 }
 
 func (r ignoreRules) matches(e entry) bool {
 	if len(r.patterns) == 0 {
 		return false
 	}
-	isDir := e.mode == filemode.Dir
+	isDir := e.mode == filetree.Dir
 	return gitignore.NewMatcher(r.patterns).Match(strings.Split(e.path, "/"), isDir)
 }
 
@@ -52,7 +53,7 @@ func loadIgnoreRules(files source, dir string) (ignoreRules, error) {
 	}
 
 	file, err := files.lookup(path.Join(dir, IgnoreFile))
-	if errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, filetree.ErrCorrupt) {
 		return ignoreRules{}, err
 	}
 	if err != nil {
@@ -77,11 +78,11 @@ func (r ignoreRules) extend(files source, dir string, entries []entry) (ignoreRu
 
 	patterns := slices.Concat(r.patterns, parseIgnorePatterns(string(text), dir))
 	if len(patterns) > maxIgnorePatterns {
-		return ignoreRules{}, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
+		return ignoreRules{}, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", filetree.ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
 	}
 
-	hashed := fmt.Appendf(nil, "%s %s\n%s", r.hash, dir, text)
-	return ignoreRules{patterns: patterns, hash: plumbing.ComputeHash(plumbing.BlobObject, hashed)}, nil
+	hashed := fmt.Appendf(nil, "%x %s\n%s", r.hash, dir, text)
+	return ignoreRules{patterns: patterns, hash: sha256.Sum256(hashed)}, nil
 }
 
 // parseIgnorePatterns returns the patterns of the [IgnoreFile] in dir.
