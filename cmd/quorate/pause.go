@@ -198,9 +198,9 @@ func reportRemainingBlockers(ctx context.Context, out io.Writer, cluster located
 		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); "+
 			"remove it from the manifest, and push or apply that",
 			cluster.name, printable.Line(accepted.Paused))
-	case cluster.manifest.paused != "":
+	case desired.PauseReason(cluster.manifest.Paused) != "":
 		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from %s, and push or apply that",
-			cluster.name, printable.Line(cluster.manifest.paused), cluster.manifest.file)
+			cluster.name, printable.Line(desired.PauseReason(cluster.manifest.Paused)), cluster.manifest.file)
 	case readErr != nil:
 		return fmt.Errorf("cannot tell whether the annotation quorate.dev/paused still pauses %s: %w", cluster.name, readErr)
 	}
@@ -280,7 +280,7 @@ func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCl
 	cluster := desired.Cluster{
 		Name:       name,
 		ConfigBase: configBase,
-		Region:     cmp.Or(t.region, manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
+		Region:     cmp.Or(t.region, manifest.Region, os.Getenv("AWS_REGION"), "us-east-1"),
 	}
 	provider := access.New(t.access)
 	exists, err := provider.ClusterExists(ctx, cluster)
@@ -288,7 +288,7 @@ func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCl
 		return locatedCluster{}, err
 	}
 
-	namesOtherStore := manifest.configBase != "" && manifest.configBase != configBase
+	namesOtherStore := manifest.ConfigBase != "" && manifest.ConfigBase != configBase
 	isInManifest := manifest.file != "" && !namesOtherStore
 	if !exists && !isInManifest {
 		return locatedCluster{}, fmt.Errorf("there is no cluster %s in %s; check the name and the state store", name, storeURL)
@@ -326,7 +326,7 @@ func (t *pauseTarget) findConfigBase(ctx context.Context, name string) (manifest
 		manifest = found
 	}
 
-	configBase := resolveConfigBase(t.stateStore, manifest.configBase, cmp.Or(manifest.file, paths[0]), name)
+	configBase := resolveConfigBase(t.stateStore, manifest.ConfigBase, cmp.Or(manifest.file, paths[0]), name)
 	if configBase == "" {
 		return manifestSummary{}, "", fmt.Errorf(
 			"no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET",

@@ -267,7 +267,7 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local
 // readAcceptedSettings returns the last accepted settings of a cluster. found is false if it has none, or no known state store.
 func (s *selection) readAcceptedSettings(ctx context.Context, name string) (settings desired.Settings, found bool, err error) {
 	manifest, _ := findManifest(ctx, name, s.paths) // conflicting manifests were already printed as problems
-	configBase := resolveConfigBase(s.store, manifest.configBase, s.paths[0], name)
+	configBase := resolveConfigBase(s.store, manifest.ConfigBase, s.paths[0], name)
 	if !strings.HasPrefix(configBase, "s3://") || !clusterNamePattern.MatchString(name) {
 		return desired.Settings{}, false, nil
 	}
@@ -275,7 +275,7 @@ func (s *selection) readAcceptedSettings(ctx context.Context, name string) (sett
 	store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{
 		Name:       name,
 		ConfigBase: configBase,
-		Region:     cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
+		Region:     cmp.Or(manifest.Region, os.Getenv("AWS_REGION"), "us-east-1"),
 	})
 	if err != nil {
 		return desired.Settings{}, false, err

@@ -87,12 +87,6 @@ func fieldPattern(key string) *regexp.Regexp {
 // be a kops document.
 func identifyText(c chunk) (Identity, bool) {
 	text := commentLine.ReplaceAll(c.text, nil)
-	firstMatch := func(pattern *regexp.Regexp, text []byte) string {
-		if match := pattern.FindSubmatch(text); match != nil {
-			return string(match[1])
-		}
-		return ""
-	}
 
 	_, metadata, _ := bytes.Cut(text, []byte("metadata"))
 	kind := firstMatch(kindText, text)
@@ -101,6 +95,14 @@ func identifyText(c chunk) (Identity, bool) {
 		return Identity{}, false
 	}
 	return newIdentity(kind, firstMatch(nameText, metadata), label, c.lineOffset+1), true
+}
+
+// firstMatch returns what the first match of a pattern captures, or "".
+func firstMatch(pattern *regexp.Regexp, text []byte) string {
+	if match := pattern.FindSubmatch(text); match != nil {
+		return string(match[1])
+	}
+	return ""
 }
 
 func newIdentity(kind, name, label string, line int) Identity {
