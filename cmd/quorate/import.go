@@ -39,7 +39,8 @@ func importCommand() *cobra.Command {
 folder named after the cluster, without the defaults that kops fills in. Nothing
 in the state store or in AWS is changed, and keys and secrets are not read.
 
-Exits %d if the manifests need a correction; the files are still written.`, exitFailure),
+Exits %d if the manifests need a correction, or the kops that must check them is
+not available; the files are still written.`, exitFailure),
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -183,8 +184,8 @@ func (o importOptions) writeManifests(w io.Writer, dir string, cluster kopsstore
 	return files, nil
 }
 
-// validateImported validates the manifests with the kops version that last updated the cluster. It skips the validation by kops if
-// that version is not available.
+// validateImported validates the manifests with the kops version that last updated the cluster. If that version is not available, it
+// makes the other checks, and fails.
 func validateImported(cmd *cobra.Command, dir string, files []desired.File, kopsVersion string) error {
 	ctx := cmd.Context()
 	w := cmd.OutOrStdout()
@@ -216,10 +217,17 @@ func validateImported(cmd *cobra.Command, dir string, files []desired.File, kops
 		return validator.err
 	}
 
+	if findKopsErr != nil {
+		clusters = nil // what kops has not checked must not be called ok
+	}
 	if err := printProblems(cmd, "text", clusters, problems); err != nil {
 		return err
 	}
+
 	fmt.Fprintln(w, describeNextStep(dir, findKopsErr))
+	if findKopsErr != nil {
+		return errProblems
+	}
 	return nil
 }
 

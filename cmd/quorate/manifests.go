@@ -67,16 +67,27 @@ func parseManifests(ctx context.Context, listing layout.Listing, store string, v
 	local := localManifests{units: reader.Read(listing, store)}
 	local.clusters, local.problems = manifests.ValidClusters(local.units)
 
-	for _, refused := range listing.Refused {
-		if layout.IsYAML(refused.Path) && listing.LocalName != nil {
-			local.problems = append(local.problems, desired.Problem{
-				File:     listing.LocalName(refused.Path),
-				Severity: desired.Warning,
-				Message:  "not read: " + refused.Reason,
-			})
-		}
+	if listing.LocalName != nil {
+		local.problems = append(local.problems, describeUnread(listing)...)
 	}
 	return local
+}
+
+// describeUnread returns a problem for each file on disk that was not read, and belongs to no cluster. It is an error if the file
+// may be a manifest, or else a command would succeed without a cluster that its user meant.
+func describeUnread(listing layout.Listing) []desired.Problem {
+	var problems []desired.Problem
+	for _, refused := range listing.Refused {
+		problem := desired.Problem{File: listing.LocalName(refused.Path), Severity: desired.Warning, Message: "not read: " + refused.Reason}
+		if refused.MayBeManifest {
+			problem.Severity = desired.Error
+			problem.Message += "; if it is not a manifest, list it in " + layout.IgnoreFile
+		}
+		if refused.MayBeManifest || layout.IsYAML(refused.Path) {
+			problems = append(problems, problem)
+		}
+	}
+	return problems
 }
 
 // renderEveryCluster makes a [kopsValidator] run kops for every cluster, and add its output to the cluster. Otherwise kops runs only

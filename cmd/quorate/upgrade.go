@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
@@ -93,8 +94,7 @@ func (o *upgradeOptions) run(ctx context.Context, cmd *cobra.Command) error {
 			continue
 		}
 
-		// The file exists, so it keeps its mode.
-		if err := os.WriteFile(name, edits.Files[path], 0o600); err != nil {
+		if err := replaceText(name, edits.Files[path]); err != nil {
 			return fmt.Errorf("save the upgraded manifest: %w", err)
 		}
 	}
@@ -106,6 +106,19 @@ func (o *upgradeOptions) run(ctx context.Context, cmd *cobra.Command) error {
 		return errProblems
 	}
 	return nil
+}
+
+// replaceText overwrites a file with text. The file keeps its encoding and its mode.
+func replaceText(name string, text []byte) error {
+	original, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	encoded, err := kopsspec.EncodeLike(original, text)
+	if err != nil {
+		return fmt.Errorf("encode %s: %w", name, err)
+	}
+	return os.WriteFile(name, encoded, 0o600)
 }
 
 // openEditor returns an editor of manifest files that covers the whole Git working copy, because the selected clusters may

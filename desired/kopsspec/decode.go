@@ -39,6 +39,7 @@ func Decode(file string, data []byte) (Documents, []Problem) {
 // DecodeCorrected is like [Decode], but reads each misspelt key that the corrections list as the key that was meant. The documents
 // serve only to find further problems. They must never be applied, because the file says something else.
 func DecodeCorrected(file string, data []byte, corrections Corrections) (Documents, []Problem) {
+	data = Text(data)
 	if problem, bad := checkSizeAndEncoding(file, data); bad {
 		return Documents{}, []Problem{problem}
 	}

@@ -110,7 +110,7 @@ func syntaxProblem(file string, lineOffset int, err error) Problem {
 	return newSyntaxError(at, "", "this is not valid YAML: "+detail)
 }
 
-// checkSizeAndEncoding returns a problem and true if a file is larger than [MaxBytes] or is not UTF-8.
+// checkSizeAndEncoding returns a problem and true if the [Text] of a file is larger than [MaxBytes] or is not UTF-8 text.
 func checkSizeAndEncoding(file string, data []byte) (Problem, bool) {
 	at := Position{File: file, Line: 1, Column: 1}
 	if len(data) > MaxBytes {
@@ -120,10 +120,11 @@ func checkSizeAndEncoding(file string, data []byte) (Problem, bool) {
 
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])
-		if r == utf8.RuneError && size == 1 {
+		isInvalid := r == utf8.RuneError && size == 1
+		if isInvalid || r == 0 { // UTF-16 without a byte order mark is valid UTF-8, with many NULs
 			at.Line += bytes.Count(data[:i], []byte("\n"))
 			at.Column = i - bytes.LastIndexByte(data[:i], '\n')
-			return newSyntaxError(at, "", fmt.Sprintf("byte 0x%02x is not UTF-8; save the file as UTF-8", data[i])), true
+			return newSyntaxError(at, "", fmt.Sprintf("byte 0x%02x is not UTF-8 text; save the file as UTF-8", data[i])), true
 		}
 		i += size
 	}

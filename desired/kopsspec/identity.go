@@ -24,11 +24,10 @@ type Identity struct {
 }
 
 // Identify lists the documents of a file that are meant for kops. Unlike [Decode], it also recognizes documents that have
-// syntax errors, a misspelt apiVersion or kind, or are in UTF-16.
+// syntax errors, a misspelt apiVersion or kind, or an encoding that YAML does not allow.
 func Identify(data []byte) []Identity {
-	data = bytes.ToValidUTF8(bytes.ReplaceAll(data, []byte{0}, nil), nil)
 	var found []Identity
-	for c := range splitDocuments(data) {
+	for c := range splitDocuments(salvageText(data)) {
 		if len(found) > MaxDocuments {
 			break
 		}

@@ -3,7 +3,6 @@ package kopsspec
 import (
 	"bytes"
 	"regexp"
-	"strings"
 )
 
 // Kinds records whether a file contains any kops document, and whether it contains a Cluster.
@@ -18,7 +17,7 @@ var (
 	clusterKind = regexp.MustCompile(`(^|[\s{,"'])kind["']?\s*:\s*["']?Cluster["']?\s*([,}#\n\r]|$)`)
 
 	// manifestStart matches a text whose first line, after comments, could be that of a kops document in YAML or JSON.
-	manifestStart = regexp.MustCompile(`\A\x{feff}?(\s*#.*\n)*\s*(---\s+(#.*\s+)*)*[\[{\s"]*(apiVersion|kind|metadata|spec)"?\s*:`)
+	manifestStart = regexp.MustCompile(`\A(\s*#.*\n)*\s*(---\s+(#.*\s+)*)*[\[{\s"]*(apiVersion|kind|metadata|spec)"?\s*:`)
 )
 
 // ScanKinds searches a file without parsing it. That is fast enough for every file of a repository, and a file with a syntax error
@@ -29,7 +28,7 @@ func ScanKinds(data []byte) Kinds {
 		return kinds
 	}
 
-	for _, doc := range documentSeparator.Split(strings.TrimPrefix(string(data), "\ufeff"), -1) {
+	for _, doc := range documentSeparator.Split(string(salvageText(data)), -1) {
 		doc = commentLine.ReplaceAllString(doc, "")
 		if !kopsVersion.MatchString(doc) {
 			continue
@@ -42,9 +41,16 @@ func ScanKinds(data []byte) Kinds {
 
 // MentionsKops is false only for a file that cannot contain a kops document.
 func MentionsKops(data []byte) bool {
-	const utf16 = "k\x00o\x00p\x00s"
-	return bytes.Contains(data, []byte("kops")) || bytes.Contains(data, []byte(utf16))
+	if bytes.IndexByte(data, 0) >= 0 { // in wider encodings, NULs separate the letters
+		data = bytes.ReplaceAll(data, []byte{0}, nil)
+	}
+	return bytes.Contains(data, []byte("kops"))
+}
+
+// MayHaveGroup reports whether a file may be meant to describe an instance group, even if its apiVersion is wrong.
+func MayHaveGroup(data []byte) bool {
+	return MentionsKops(data) && bytes.Contains(salvageText(data), []byte(KindInstanceGroup))
 }
 
 // BeginsLikeManifest tells a manifest from documentation and source code that quote one.
-func BeginsLikeManifest(data []byte) bool { return manifestStart.Match(data) }
+func BeginsLikeManifest(data []byte) bool { return manifestStart.Match(Text(data)) }

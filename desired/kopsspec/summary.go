@@ -30,7 +30,7 @@ var (
 // mistake in one must not keep its cluster from being paused.
 func SummarizeCluster(data []byte, name string) []Summary {
 	var summaries []Summary
-	for c := range splitDocuments(data) {
+	for c := range splitDocuments(salvageText(data)) {
 		id, summary := summarizeChunk(c)
 		if id.Kind == KindCluster && id.Name == name {
 			summary.ConfigBase = strings.TrimRight(summary.ConfigBase, "/")

@@ -1,8 +1,6 @@
 package layout
 
 import (
-	"bytes"
-
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/internal/filetree"
@@ -105,18 +103,22 @@ func (c classifier) classifyContent(e entry, depth int) (class, error) {
 		return classRelevant, ignoreUnlessCorrupt(err)
 	}
 
-	// A group with a wrong apiVersion, or in UTF-16, must be reported even if the search has stopped at its limit.
-	mayBeBrokenGroup := kopsspec.MentionsKops(data) && (bytes.Contains(data, []byte("InstanceGroup")) || isBinary(data))
-	kinds := kopsspec.ScanKinds(data)
+	return classifyText(kopsspec.Text(data)), nil
+}
+
+func classifyText(text []byte) class {
+	kinds := kopsspec.ScanKinds(text)
 	switch {
 	case kinds.Cluster:
-		return classCluster, nil
-	case kinds.Kops || mayBeBrokenGroup || hasTemplateDocument(data):
-		return classRelevant, nil
-	case kopsspec.MentionsKops(data):
-		return classMention, nil
+		return classCluster
+	case kinds.Kops || hasTemplateDocument(text):
+		return classRelevant
+	case kopsspec.MayHaveGroup(text): // it must be reported even if the search has stopped at its limit
+		return classRelevant
+	case kopsspec.MentionsKops(text):
+		return classMention
 	}
-	return classForeign, nil
+	return classForeign
 }
 
 func (c classifier) classifyFolder(dir entry, depth int) (class, error) {
@@ -143,6 +145,3 @@ func (c classifier) classifyFolder(dir entry, depth int) (class, error) {
 	}
 	return classForeign, nil
 }
-
-// isBinary reports whether data has a NUL byte, which is Git's test. Text in UTF-16 has many.
-func isBinary(data []byte) bool { return bytes.IndexByte(data, 0) >= 0 }

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
 
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/filetree"
 )
 
@@ -18,8 +20,13 @@ import (
 // of .gitignore.
 const IgnoreFile = ".quorateignore"
 
-// IgnoreMarker matches the comment that excludes a file from the manifests.
-var IgnoreMarker = regexp.MustCompile(`(?m)^#\s*quorate:\s*ignore\s*$`)
+var ignoreMarker = regexp.MustCompile(`(?m)^#\s*quorate:\s*ignore\s*$`)
+
+// HasIgnoreMarker reports whether a text has the comment that excludes its file from the manifests.
+func HasIgnoreMarker(text []byte) bool {
+	// bytes.Contains spares most files the slower regular expression.
+	return bytes.Contains(text, []byte("quorate:")) && ignoreMarker.Match(text)
+}
 
 // Every pattern is tried on every path below its file, so both their number and their length are bounded.
 const (
@@ -76,7 +83,7 @@ func (r ignoreRules) extend(files source, dir string, entries []entry) (ignoreRu
 		return r, nil
 	}
 
-	patterns := slices.Concat(r.patterns, parseIgnorePatterns(string(text), dir))
+	patterns := slices.Concat(r.patterns, parseIgnorePatterns(string(kopsspec.Text(text)), dir))
 	if len(patterns) > maxIgnorePatterns {
 		return ignoreRules{}, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", filetree.ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
 	}

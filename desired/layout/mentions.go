@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 // maxMentionEntries limits the entries that [FindMentions] visits below one path, which may be a large home directory.
@@ -25,8 +27,8 @@ func FindMentions(cluster string, paths ...string) ([]File, error) {
 
 		for _, name := range names {
 			data, _ := os.ReadFile(name) // an unreadable file is skipped
-			if bytes.Contains(data, []byte(cluster)) {
-				found = append(found, File{Path: name, Data: data})
+			if text := kopsspec.Text(data); bytes.Contains(text, []byte(cluster)) {
+				found = append(found, File{Path: name, Data: text})
 			}
 		}
 	}

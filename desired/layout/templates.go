@@ -155,8 +155,9 @@ func (r templateReader) readInput(e entry, used *usage) ([]templates.File, error
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", e.path, err)
 		}
-		used.bytes += int64(len(data))
-		return []templates.File{{Path: e.path, Data: data}}, nil
+		text := kopsspec.Text(data)
+		used.bytes += int64(max(len(data), len(text)))
+		return []templates.File{{Path: e.path, Data: text}}, nil
 	case e.mode != filetree.Dir:
 		return nil, fmt.Errorf("%s is a symbolic link or a submodule, which is not followed; name the file itself", e.path)
 	}

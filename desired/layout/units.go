@@ -47,6 +47,7 @@ type Unit struct {
 // File is one manifest file.
 type File struct {
 	Path string // from the repository root
+	// Data is the [kopsspec.Text] of a manifest, so whatever compares, prints or edits it need not know its encoding.
 	Data []byte
 }
 
@@ -60,6 +61,8 @@ type SkippedFile struct {
 type UnreadablePath struct {
 	Path   string // from the root of the repository, safe to print
 	Reason string
+	// MayBeManifest is set in [Listing.Refused] for what has kops documents, and for YAML of which that is unknown.
+	MayBeManifest bool
 }
 
 func (r UnreadablePath) String() string { return r.Path + ": " + r.Reason }
@@ -96,7 +99,11 @@ func buildListing(found findings, templated map[string]*templateData) Listing {
 func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedFile) Listing {
 	listing := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
+	kopsDirs := map[string]bool{}
 	for _, file := range all {
+		if file.kinds.Kops {
+			kopsDirs[path.Dir(file.path)] = true
+		}
 		if file.kinds.Cluster {
 			clusterDirs[path.Dir(file.path)] = true
 		}
@@ -106,10 +113,11 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 	for _, file := range all {
 		dir := chooseUnitDir(file.path, clusterDirs)
 		switch {
-		case belongsToUnit(file, dir, clusterDirs):
+		case belongsToUnit(file, dir, clusterDirs, kopsDirs):
 			filesByDir[dir] = append(filesByDir[dir], file)
 		case file.refused != "":
-			listing.Refused = append(listing.Refused, UnreadablePath{Path: file.path, Reason: file.refused})
+			unreadable := UnreadablePath{Path: file.path, Reason: file.refused, MayBeManifest: file.mayBeManifest}
+			listing.Refused = append(listing.Refused, unreadable)
 		case kopsspec.MentionsKops(file.data):
 			listing.Skipped = append(listing.Skipped, SkippedFile{File: File{Path: file.path, Data: file.data}, Reason: reasonNotKops})
 		}
@@ -136,8 +144,9 @@ func chooseUnitDir(file string, clusterDirs map[string]bool) string {
 	return path.Dir(file)
 }
 
-// belongsToUnit reports whether a file is part of the unit in dir, the folder that [chooseUnitDir] has chosen.
-func belongsToUnit(file manifest, dir string, clusterDirs map[string]bool) bool {
+// belongsToUnit reports whether a file is part of the unit in dir, the folder that [chooseUnitDir] has chosen. clusterDirs are the
+// folders with a Cluster, and kopsDirs those with any kops document.
+func belongsToUnit(file manifest, dir string, clusterDirs, kopsDirs map[string]bool) bool {
 	switch {
 	case file.isExternal && dir == ".":
 		return false // most links and submodules at the root are for other tools
@@ -145,6 +154,8 @@ func belongsToUnit(file manifest, dir string, clusterDirs map[string]bool) bool 
 		return true
 	case clusterDirs[path.Dir(file.path)]:
 		return true // all YAML beside a Cluster is part of it
+	case file.mayBeManifest && kopsDirs[dir]:
+		return true // it may be the Cluster that the documents beside it lack
 	case file.refused != "":
 		return clusterDirs[dir] // below a Cluster, an unreadable file may well hold instance groups
 	default:

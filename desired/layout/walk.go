@@ -1,11 +1,9 @@
 package layout
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"path"
-	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
@@ -65,6 +63,8 @@ type manifest struct {
 	kinds   kopsspec.Kinds
 	refused string
 
+	// mayBeManifest marks a refused entry that has kops documents, or is YAML of which that is unknown.
+	mayBeManifest bool
 	// isExternal marks a submodule or a link to a folder, either of which may contain instance groups.
 	isExternal bool
 	// isExplicit marks a file that the user named on the command line. It counts as a cluster's manifest whatever it contains.
@@ -213,22 +213,22 @@ func (w *walk) readEntry(e entry, at position) error {
 func (w *walk) readFile(file entry) error {
 	data, err := w.source.readShared(file, w.limits.fileBytes)
 	if errors.Is(err, filetree.ErrTooLarge) {
-		return w.refuse(file, fmt.Sprintf("the file is larger than %d bytes", w.limits.fileBytes))
+		return w.refuseLargeFile(file)
 	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", file.path, err)
 	}
 
-	w.reading.bytes += int64(len(data))
+	text := kopsspec.Text(data)
+	w.reading.bytes += int64(max(len(data), len(text)))
 	if w.reading.bytes > w.limits.totalBytes {
 		return fmt.Errorf("%w: manifests of more than %d bytes", filetree.ErrTooLarge, w.limits.totalBytes)
 	}
 
-	// bytes.Contains spares most files the slower regular expression.
-	if bytes.Contains(data, []byte("quorate:")) && IgnoreMarker.Match(data) {
+	if HasIgnoreMarker(text) {
 		return nil
 	}
-	if file.name != templates.ConfigFile && hasTemplateDocument(data) {
+	if file.name != templates.ConfigFile && hasTemplateDocument(text) {
 		return w.refuse(file, "a Template is read only from a file named "+templates.ConfigFile+"; rename this one")
 	}
 
@@ -236,7 +236,39 @@ func (w *walk) readFile(file entry) error {
 	if hash.IsZero() { // a file on disk gets the hash that it would have in a commit
 		hash = filetree.HashFile(data)
 	}
-	w.addManifest(manifest{path: file.path, hash: hash, data: data, kinds: kopsspec.ScanKinds(data)})
+	w.addManifest(manifest{path: file.path, hash: hash, data: text, kinds: kopsspec.ScanKinds(text)})
+	return nil
+}
+
+// refuseLargeFile records a YAML file that exceeds the limit, with the kinds of its documents as far as a search may read. Without
+// them, the folder of a large Cluster would not be a cluster's folder, and the cluster would seem to be deleted.
+func (w *walk) refuseLargeFile(file entry) error {
+	reason := fmt.Sprintf("the file is larger than %d bytes", w.limits.fileBytes)
+	refused := manifest{path: file.path, hash: file.hash, refused: reason, mayBeManifest: true}
+
+	w.searching.entries++
+	if w.isSearchExhausted() {
+		w.addManifest(refused)
+		return nil
+	}
+	data, err := w.source.read(file, searchFactor*w.limits.fileBytes)
+	if err != nil {
+		w.addManifest(refused)
+		return ignoreUnlessCorrupt(err)
+	}
+	w.searching.bytes += int64(len(data))
+
+	text := kopsspec.Text(data)
+	if HasIgnoreMarker(text) {
+		return nil
+	}
+	if kopsspec.MentionsKops(text) {
+		w.addFindings(findings{skipped: []SkippedFile{{File: File{Path: file.path, Data: text}, Reason: reason}}})
+	}
+
+	refused.kinds = kopsspec.ScanKinds(text)
+	refused.mayBeManifest = !classifyText(text).isForeign()
+	w.addManifest(refused)
 	return nil
 }
 
@@ -255,12 +287,14 @@ func (w *walk) refuseLink(link entry) error {
 // refuse records an entry that cannot be read. A folder or YAML file may contain instance groups, so it is kept with the
 // manifests of its folder, which blocks planning that cluster.
 func (w *walk) refuse(e entry, reason string) error {
+	skippedBefore := len(w.found.skipped)
 	if err := w.search(e, reason, w.limits.depth); err != nil {
 		return err
 	}
+	mayBeManifest := IsYAML(e.name) || len(w.found.skipped) > skippedBefore
 
 	if e.mode == filetree.Dir || IsYAML(e.name) {
-		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason})
+		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason, mayBeManifest: mayBeManifest})
 	} else {
 		w.addFindings(findings{refused: []UnreadablePath{{Path: e.path, Reason: reason}}})
 	}
@@ -270,140 +304,4 @@ func (w *walk) refuse(e entry, reason string) error {
 func (w *walk) addManifest(found manifest) {
 	w.visited[found.path] = true
 	w.addFindings(findings{manifests: []manifest{found}})
-}
-
-// Reasons why a file is searched and not read. See [SkippedFile].
-const (
-	reasonHidden  = "hidden files and folders are skipped"
-	reasonNotYAML = "its name does not end in .yaml or .yml"
-	reasonNotKops = "it has no apiVersion: kops.k8s.io/v1alpha2 in UTF-8"
-)
-
-// searchFactor is how many times more than the [limits] a search may read.
-const searchFactor = 4
-
-// refineReason replaces reasonNotKops, which holds for all that is foreign, if the name of an entry gives a better one.
-func refineReason(e entry, reason string) string {
-	switch {
-	case reason != reasonNotKops:
-		return reason
-	case e.isHidden():
-		return reasonHidden
-	case e.isRegular() && !IsYAML(e.name):
-		return reasonNotYAML
-	}
-	return reason
-}
-
-// searchParents searches each parent folder of start up to root, nearest first, descending depth levels into each.
-func (w *walk) searchParents(start, root string, depth int) error {
-	for dirPath := start; dirPath != root && dirPath != "."; {
-		dirPath = path.Dir(dirPath)
-		dir, err := w.source.find(dirPath)
-		if err != nil {
-			return err
-		}
-		if err := w.searchFolder(dir, "it is outside the path that is read", depth); err != nil {
-			return err
-		}
-		w.visited[dirPath] = true
-	}
-	return nil
-}
-
-// search records the files at or below e that may contain kops documents as skipped. It descends at most depth levels.
-func (w *walk) search(e entry, reason string, depth int) error {
-	w.searching.entries++
-	if w.isSearchExhausted() || w.visited[e.path] {
-		return nil
-	}
-	if w.isIgnored != nil && w.isIgnored(e) {
-		return nil
-	}
-
-	// The result for a file with a YAML-like name depends on that name, and not only on the content.
-	dependsOnlyOnHash := !e.hash.IsZero() && (e.mode == filetree.Dir || !hasYAMLLikeName(e.name))
-	if dependsOnlyOnHash && w.visits.unrelated[e.hash] {
-		return nil
-	}
-
-	reason = refineReason(e, reason)
-	skippedBefore := len(w.found.skipped)
-	var err error
-	switch {
-	case e.mode == filetree.Dir && depth > 0:
-		err = w.searchFolder(e, reason, depth-1)
-	case e.isRegular():
-		err = w.searchFile(e, reason)
-	default:
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-
-	foundNothing := len(w.found.skipped) == skippedBefore
-	if dependsOnlyOnHash && foundNothing && !w.isSearchExhausted() {
-		w.visits.markUnrelated(e.hash)
-	}
-	return nil
-}
-
-func (w *walk) isSearchExhausted() bool {
-	return !w.searching.isWithin(w.limits, searchFactor)
-}
-
-func (w *walk) searchFolder(dir entry, reason string, depth int) error {
-	entries, err := w.source.list(dir)
-	if err != nil {
-		return ignoreUnlessCorrupt(err)
-	}
-
-	for _, e := range entries {
-		search := func() error { return w.search(e, reason, depth) }
-		if err := w.visitOnce(e, visitKey{reason: reason, depth: depth}, search); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// searchFile records a file as skipped, with reason, if it mentions kops and is named or begins like a manifest.
-func (w *walk) searchFile(e entry, reason string) error {
-	if w.classifier.isKnownForeign(e) {
-		return nil
-	}
-
-	limit := w.limits.fileBytes
-	if hasYAMLLikeName(e.name) {
-		limit *= searchFactor
-	}
-	data, err := w.source.read(e, limit)
-	if err != nil {
-		return ignoreUnlessCorrupt(err)
-	}
-	w.searching.bytes += int64(len(data))
-
-	// Documentation and source code quote manifests, but do not begin like one.
-	mayBeManifest := hasYAMLLikeName(e.name) || kopsspec.BeginsLikeManifest(data)
-	if mayBeManifest && kopsspec.MentionsKops(data) {
-		skipped := SkippedFile{File: File{Path: e.path, Data: data}, Reason: reason}
-		w.addFindings(findings{skipped: []SkippedFile{skipped}})
-	}
-	return nil
-}
-
-// ignoreUnlessCorrupt returns err only if it is ErrCorrupt. Other search errors, such as a file that is too large or belongs
-// to another user, would not go away on a retry.
-func ignoreUnlessCorrupt(err error) error {
-	if errors.Is(err, filetree.ErrCorrupt) {
-		return err
-	}
-	return nil
-}
-
-// hasYAMLLikeName matches names such as nodes.yaml, nodes.yaml.bak and nodes.yml~.
-func hasYAMLLikeName(name string) bool {
-	name = strings.ToLower(name)
-	return strings.Contains(name, ".yaml") || strings.Contains(name, ".yml")
 }

@@ -34,7 +34,7 @@ type Editor struct {
 
 // Edits are the outcome of [Editor.Edit].
 type Edits struct {
-	// Files are the new contents of the edited files, by their paths in [Editor.Listing].
+	// Files are the new texts of the edited files in UTF-8, by their paths in [Editor.Listing].
 	Files   map[string][]byte
 	Changes []Change
 	Failed  []Note

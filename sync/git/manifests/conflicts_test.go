@@ -30,10 +30,6 @@ func batchGroupWith(before, after string) string {
 	return strings.Replace(batchGroup, before, after, 1)
 }
 
-func toUTF16(text string) string {
-	return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
-}
-
 // The possible outcomes for the cluster ha.example.com and its instance group batch.
 const (
 	kept    = "has the group"
@@ -81,7 +77,7 @@ func TestACommitAndAWorkingCopyAgreeOnWhenAGroupIsDeleted(t *testing.T) {
 		"moved with that typo":  {files{sibling: batchGroupWith("ha.example", "ha.exmaple")}, blocked},
 		"renamed without label": {files{own + ".bak": batchGroupWith("kops.k8s.io/cluster", "team")}, blocked},
 		"in a List":             {files{own: "apiVersion: v1\nkind: List\nitems:\n- " + strings.ReplaceAll(batchGroup, "\n", "\n  ")}, blocked},
-		"in UTF-16":             {files{"clusters/ha/groups/batch.yaml": toUTF16(batchGroup)}, blocked},
+		"in UTF-16":             {files{"clusters/ha/groups/batch.yaml": encodings["UTF-16LE"](batchGroup)}, kept},
 		"too large":             {files{own: batchGroup + padding}, blocked},
 		"moved and too large":   {files{sibling: batchGroup + padding}, blocked},
 		"a link":                {files{own: "-> ../../shared/x", "shared/x": "nothing"}, blocked},

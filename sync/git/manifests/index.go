@@ -68,12 +68,10 @@ func (m *Reader) newIndex(listing layout.Listing, expanded []expansion, localNam
 		all = append(all, documents...)
 	}
 
-	for _, file := range listing.Skipped {
-		for _, id := range m.identifySkipped(file.Data) {
-			isTemplate := strings.ContainsAny(id.Name+id.Cluster, "{$") // as in {{ .name }} or $NAME
-			if !isTemplate {
-				all = append(all, document{Identity: id, file: file.Path, skipReason: file.Reason})
-			}
+	for _, doc := range m.skippedDocuments(listing) {
+		all = append(all, doc)
+		if !doc.isSkipped() {
+			index.byUnit[doc.unit] = append(index.byUnit[doc.unit], doc)
 		}
 	}
 
@@ -91,6 +89,28 @@ func (m *Reader) newIndex(listing layout.Listing, expanded []expansion, localNam
 	return index
 }
 
+// skippedDocuments returns the documents of the files that are not read. Those of a file that a unit has refused, for example for
+// its size, count as the unit's. Otherwise their cluster would seem to be removed, and not to have an error.
+func (m *Reader) skippedDocuments(listing layout.Listing) []document {
+	refusedBy := map[string]string{}
+	for _, unit := range listing.Units {
+		for _, file := range unit.Refused {
+			refusedBy[file.Path] = unit.Path
+		}
+	}
+
+	var documents []document
+	for _, file := range listing.Skipped {
+		for _, id := range m.identifySkipped(file.Data) {
+			isTemplate := strings.ContainsAny(id.Name+id.Cluster, "{$") // as in {{ .name }} or $NAME
+			if !isTemplate {
+				documents = append(documents, document{Identity: id, file: file.Path, unit: refusedBy[file.Path], skipReason: file.Reason})
+			}
+		}
+	}
+	return documents
+}
+
 // maxOrphans bounds the documents that are compared with every cluster.
 const maxOrphans = 1000
 
@@ -104,7 +124,7 @@ func (m *Reader) identifyCached(key string, data []byte) []kopsspec.Identity {
 // ignore".
 func (m *Reader) identifySkipped(data []byte) []kopsspec.Identity {
 	return m.identities.getOrCompute(fmt.Sprintf("skipped %x", sha256.Sum256(data)), func() []kopsspec.Identity {
-		if layout.IgnoreMarker.Match(data) {
+		if layout.HasIgnoreMarker(data) {
 			return nil
 		}
 		return identifyDocuments(data)
