@@ -3,6 +3,7 @@ package kopsspec
 import (
 	"bytes"
 	"io"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -54,8 +55,15 @@ func decodeText(data []byte, candidates ...encoding.Encoding) ([]byte, encoding.
 // keeps the ASCII, so that the file is reported and not skipped.
 func salvageText(data []byte) []byte {
 	text := Text(data)
-	if utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 {
-		return text
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+		text = bytes.ToValidUTF8(bytes.ReplaceAll(text, []byte{0}, nil), nil)
 	}
-	return bytes.ToValidUTF8(bytes.ReplaceAll(text, []byte{0}, nil), nil)
+
+	// YAML also ends a line at a carriage return. For a regular expression, the first comment would run to the end of the file.
+	if bytes.IndexByte(text, '\r') >= 0 {
+		text = []byte(lineBreaks.Replace(string(text)))
+	}
+	return text
 }
+
+var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n")

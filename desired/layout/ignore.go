@@ -20,7 +20,7 @@ import (
 // of .gitignore.
 const IgnoreFile = ".quorateignore"
 
-var ignoreMarker = regexp.MustCompile(`(?m)^#\s*quorate:\s*ignore\s*$`)
+var ignoreMarker = regexp.MustCompile(`(?m)(^|\r)#\s*quorate:\s*ignore\s*($|\r)`)
 
 // HasIgnoreMarker reports whether a text has the comment that excludes its file from the manifests.
 func HasIgnoreMarker(text []byte) bool {

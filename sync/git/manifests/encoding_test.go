@@ -139,3 +139,17 @@ func TestAnUnreadableFileBesideGroupsIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// YAML also ends a line, and so a comment, at a carriage return.
+func TestAFileWithCarriageReturnsIsReadOrIgnoredLikeAnyOther(t *testing.T) {
+	withCR := func(text string) string { return strings.ReplaceAll(text, "\n", "\r") }
+	for source, units := range readBoth(t, files{
+		"ha/cluster.yaml":      withCR("# The cluster\n" + string(examples.HA)),
+		"ha/groups/batch.yaml": withCR("# Workers\n" + batchGroup),
+		"old/cluster.yaml":     withCR("# A copy\n# quorate: ignore\n" + string(examples.HA)),
+	}) {
+		if outcome(units) != kept {
+			t.Errorf("in the %s the cluster %s:\n%s", source, outcome(units), problemsOf(units))
+		}
+	}
+}
