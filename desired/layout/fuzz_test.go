@@ -40,7 +40,7 @@ func FuzzUnits(f *testing.F) {
 			for _, file := range u.Files {
 				reportedPaths = append(reportedPaths, file.Path)
 				if kind == filetree.Symlink || kind == filetree.Submodule {
-					t.Errorf("%q was read although its mode is %s", file.Path, kind)
+					t.Errorf("%q was read although its mode is %d", file.Path, kind)
 				}
 			}
 		}

@@ -76,7 +76,7 @@ func (m *merger) mergeRoots(ancestor, base, head plumbing.Hash) (plumbing.Hash, 
 	return root.hash, nil
 }
 
-// mergeOutside merges an entry of which nothing is read. The result serves only the search for misplaced manifests.
+// mergeOutside merges an entry of which nothing is read. The caller may search the result, but must not rely on it.
 func (m *merger) mergeOutside(entry unmergedEntry, depth int) (version, error) {
 	merged, err := m.outside.mergeEntry(entry.ancestor, entry.base, entry.head, entry.path, depth)
 	if errors.Is(err, ErrTooLarge) {
