@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -26,7 +25,7 @@ import (
 // A checkout reads commits of the watched ref and folder from the mirror.
 type checkout struct {
 	RepositoryConfig
-	git *gitrepo.Repo
+	git *manifests.Branch
 	log *slog.Logger
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/audit"
@@ -25,10 +26,10 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Repository is the source of the manifests. [gitrepo.Repo] implements it.
+// Repository is the source of the manifests. [manifests.Branch] implements it.
 type Repository interface {
 	Head(ctx context.Context) (gitrepo.Commit, error)
-	Units(commit, dir string) (gitrepo.Listing, error)
+	Units(commit, dir string) (layout.Listing, error)
 	IsDescendant(commit, older string) (bool, error)
 }
 

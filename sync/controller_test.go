@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/condition"
@@ -63,12 +64,12 @@ func (b *fakeBranch) Head(context.Context) (gitrepo.Commit, error) {
 	return b.head, b.err
 }
 
-func (b *fakeBranch) Units(commit, _ string) (gitrepo.Listing, error) {
+func (b *fakeBranch) Units(commit, _ string) (layout.Listing, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var listing gitrepo.Listing
+	var listing layout.Listing
 	for path, manifest := range b.commits[commit] {
-		listing.Units = append(listing.Units, gitrepo.Unit{Path: path, TreeHash: path + manifest, Files: []gitrepo.File{{Path: path + "/cluster.yaml", Data: []byte(manifest)}}})
+		listing.Units = append(listing.Units, layout.Unit{Path: path, TreeHash: path + manifest, Files: []layout.File{{Path: path + "/cluster.yaml", Data: []byte(manifest)}}})
 	}
 	return listing, nil
 }

@@ -9,9 +9,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -38,7 +39,7 @@ func CheckTeams(ctx context.Context, r RepositoryConfig, book rules.Rules) ([]st
 // PushTestNote pushes a note as the audit log would, but to refs/notes/quorate-doctor.
 func PushTestNote(ctx context.Context, r RepositoryConfig) error {
 	const emptyTree = "4b825dc642cb6eb9a060e54bf8d69288fbee4904" // an object that every repository has
-	return withScratchMirror(r, func(repo *gitrepo.Repo) error {
+	return withScratchMirror(r, func(repo *manifests.Branch) error {
 		timestamp := func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" }
 		return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, timestamp)
 	})
@@ -46,14 +47,14 @@ func PushTestNote(ctx context.Context, r RepositoryConfig) error {
 
 // A Head has the manifests and the rules of the commit that a service would apply.
 type Head struct {
-	gitrepo.Listing
+	layout.Listing
 	// Rules is the content of quorate.yaml, or nil.
 	Rules []byte
 }
 
 // ReadHead fetches the repository into a scratch folder, and reads its head. It fails if the commit lacks a required signature.
 func ReadHead(ctx context.Context, r RepositoryConfig) (head Head, err error) {
-	err = withScratchMirror(r, func(repo *gitrepo.Repo) error {
+	err = withScratchMirror(r, func(repo *manifests.Branch) error {
 		commit, err := repo.Peek(ctx)
 		if err != nil {
 			return err
@@ -73,7 +74,7 @@ func ReadHead(ctx context.Context, r RepositoryConfig) (head Head, err error) {
 }
 
 // withScratchMirror calls use with an empty mirror of the repository, and deletes that afterwards.
-func withScratchMirror(r RepositoryConfig, use func(*gitrepo.Repo) error) (err error) {
+func withScratchMirror(r RepositoryConfig, use func(*manifests.Branch) error) (err error) {
 	if err := configureGitAuth(&r); err != nil {
 		return fmt.Errorf("choose the credentials for Git: %w", err)
 	}
@@ -83,7 +84,7 @@ func withScratchMirror(r RepositoryConfig, use func(*gitrepo.Repo) error) (err e
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(r.Git.Dir)) }()
 
-	repo, err := gitrepo.Open(r.Git)
+	repo, err := manifests.OpenBranch(r.Git)
 	if err != nil {
 		return fmt.Errorf("open the repository: %w", err)
 	}

@@ -102,7 +102,7 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 
 // openInputs opens the mirror, the last accepted head, the saved clusters with their claims, the rules and the schedule.
 func (r *repository) openInputs() (err error) {
-	if r.git, err = gitrepo.Open(r.Git); err != nil {
+	if r.git, err = manifests.OpenBranch(r.Git); err != nil {
 		return err
 	}
 	r.leases = &leader.ClusterLeases{Elector: r.service.elector, Access: r.service.access, History: r.git, Source: r.sourceID()}
@@ -274,7 +274,7 @@ func (r *repository) openRollouts(approvals rollouts.Approvals) error {
 	})
 	r.rollouts = &rollouts.Publisher{
 		Tracker:   tracker,
-		Changelog: &changelog.Reader{Repository: r.git, Units: r.readUnits},
+		Changelog: &changelog.Reader{Repository: r.git.Repo, Units: r.readUnits},
 		Host:      r.host,
 		Branch:    r.branch(),
 		Approvals: approvals,
@@ -310,7 +310,7 @@ func (s *Service) latestRollout(cluster string) rollouts.Record {
 // applied.
 func (r *repository) openReviews(shown *review.ShownPlans) error {
 	s := r.service
-	mirror, err := r.git.OpenPullMirror(filepath.Join(s.cfg.StateDir, "proposals"), r.Path)
+	mirror, err := r.git.OpenPulls(filepath.Join(s.cfg.StateDir, "proposals"), r.Path)
 	if err != nil {
 		return fmt.Errorf("open the mirror for pull requests: %w", err)
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -397,11 +398,11 @@ func (e *scriptEnv) findCommit(commit string) fakeCommit {
 	return e.commits[slices.IndexFunc(e.commits, func(l fakeCommit) bool { return l.Hash == commit })]
 }
 
-func (e *scriptEnv) Units(commit, _ string) (gitrepo.Listing, error) {
-	var listing gitrepo.Listing
+func (e *scriptEnv) Units(commit, _ string) (layout.Listing, error) {
+	var listing layout.Listing
 	for path, text := range e.findCommit(commit).files {
 		if filepath.Base(path) == "cluster.yaml" {
-			listing.Units = append(listing.Units, gitrepo.Unit{Path: filepath.Dir(path), TreeHash: text, Files: []gitrepo.File{{Path: path, Data: []byte(text)}}})
+			listing.Units = append(listing.Units, layout.Unit{Path: filepath.Dir(path), TreeHash: text, Files: []layout.File{{Path: path, Data: []byte(text)}}})
 		}
 	}
 	return listing, nil

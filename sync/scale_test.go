@@ -102,7 +102,7 @@ func newFleet(t testing.TB, url string) fleet {
 	f := fleet{stateDir: t.TempDir(), poster: &fakePoster{}}
 	f.session = statetest.Session(t, f.stateDir)
 	open := func(name string) *state.Document { return must(f.session.Open(name + ".json")) }
-	git, log := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
+	git, log := must(manifests.OpenBranch(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
 	spool := commitstatus.NewSpool(open("statuses"), f.poster)
 	rules := promotion.New(promotion.Config{History: git, State: open("promotion"), Log: log})
 	claims := identity.OpenRegistry(open("registry"))
@@ -202,8 +202,8 @@ func BenchmarkLargeRepository(b *testing.B) {
 		commit(b, local)
 	})
 	b.Run("pull-request", func(b *testing.B) {
-		branch := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: b.TempDir()}))
-		mirror := must(branch.OpenPullMirror(b.TempDir(), ""))
+		branch := must(manifests.OpenBranch(gitrepo.Config{URL: url, Dir: b.TempDir()}))
+		mirror := must(branch.OpenPulls(b.TempDir(), ""))
 		reader := &manifests.Reader{Repository: mirror}
 		must(reader.At(must(mirror.Fetch(b.Context(), "refs/heads/main", "")), ""))
 		for b.Loop() { // the reads that package review makes

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -18,9 +19,9 @@ import (
 // branchWithFolders lists only the units in the requested folder.
 type branchWithFolders struct{ *fakeBranch }
 
-func (b branchWithFolders) Units(commit, dir string) (gitrepo.Listing, error) {
+func (b branchWithFolders) Units(commit, dir string) (layout.Listing, error) {
 	listing, err := b.fakeBranch.Units(commit, dir)
-	listing.Units = slices.DeleteFunc(listing.Units, func(u gitrepo.Unit) bool { return dir != "" && !strings.HasPrefix(u.Path, dir+"/") })
+	listing.Units = slices.DeleteFunc(listing.Units, func(u layout.Unit) bool { return dir != "" && !strings.HasPrefix(u.Path, dir+"/") })
 	return listing, err
 }
 

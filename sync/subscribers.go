@@ -57,7 +57,9 @@ func (r *repository) onHead(commit gitrepo.Commit, units map[string]manifests.Un
 	}
 
 	if commit.Previous != "" && r.service.writesAuditLog() {
-		r.controller.Load().tasks.Go(func() { r.audit.AppendRules(r.runContext, r.git, commit, r.rollouts, r.service.cfg.Schedule.Poll) })
+		r.controller.Load().tasks.Go(func() {
+			r.audit.AppendRules(r.runContext, r.git.Repo, commit, r.rollouts, r.service.cfg.Schedule.Poll)
+		})
 	}
 
 	isRemoved := func(cluster string) bool { return !slices.Contains(clusters, cluster) }

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/lists"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -158,7 +158,7 @@ func (impact *pullImpact) addRemovedClusters(branch, merged map[string]manifests
 }
 
 // refuseUnreadable turns a removal into a problem if the cluster's manifest is still there, for example as a symbolic link.
-func (impact *pullImpact) refuseUnreadable(unreadable []gitrepo.UnreadablePath) {
+func (impact *pullImpact) refuseUnreadable(unreadable []layout.UnreadablePath) {
 	for _, file := range unreadable {
 		i := slices.IndexFunc(impact.changes, func(c change) bool { return c.removed && c.want.File == file.Path })
 		if i < 0 {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/desired/layout"
 )
 
 func TestAnUnreadableManifestIsNoRemoval(t *testing.T) {
@@ -18,7 +18,7 @@ func TestAnUnreadableManifestIsNoRemoval(t *testing.T) {
 		removal := change{name: "a", want: desired.Cluster{File: "clusters/a/cluster.yaml"}, removed: true}
 		impact := pullImpact{changes: []change{removal}}
 
-		impact.refuseUnreadable([]gitrepo.UnreadablePath{{Path: tc.link, Reason: "symbolic links are not followed"}})
+		impact.refuseUnreadable([]layout.UnreadablePath{{Path: tc.link, Reason: "symbolic links are not followed"}})
 
 		if got := len(impact.changes); got != tc.wantRemovals {
 			t.Errorf("%s: %d removals, want %d", name, got, tc.wantRemovals)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -16,11 +17,11 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// Repository reads commits. [gitrepo.PullMirror] implements it.
+// Repository reads commits. [manifests.Pulls] implements it.
 type Repository interface {
 	Fetch(ctx context.Context, ref, want string) (commit string, err error)
 	Merge(base, head string) (gitrepo.MergeResult, error)
-	Units(commit, dir string) (gitrepo.Listing, error)
+	Units(commit, dir string) (layout.Listing, error)
 	File(commit, path string) ([]byte, error)
 }
 

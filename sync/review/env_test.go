@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/condition"
@@ -331,13 +332,13 @@ func (d *fakeEnv) Merge(base, head string) (gitrepo.MergeResult, error) {
 	return result, nil
 }
 
-func (d *fakeEnv) Units(commit, _ string) (gitrepo.Listing, error) {
+func (d *fakeEnv) Units(commit, _ string) (layout.Listing, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	var listing gitrepo.Listing
+	var listing layout.Listing
 	for path, text := range d.commits[commit] {
 		if path != rules.File {
-			listing.Units = append(listing.Units, gitrepo.Unit{Path: path, TreeHash: path + text, Files: []gitrepo.File{{Path: path + "/cluster.yaml", Data: []byte(text)}}})
+			listing.Units = append(listing.Units, layout.Unit{Path: path, TreeHash: path + text, Files: []layout.File{{Path: path + "/cluster.yaml", Data: []byte(text)}}})
 		}
 	}
 	return listing, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -158,7 +159,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 // readUnitsAt reads the manifests at a commit. It returns nil if the commit does not have the clusters' folder.
 func (l *loader) readUnitsAt(commit string, kops manifests.Kops) (map[string]manifests.Unit, error) {
 	units, err := l.manifests.AtWith(commit, l.readRules(commit).StateStore, kops)
-	if errors.Is(err, gitrepo.ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		return nil, nil
 	}
 	return units, err
@@ -208,7 +209,7 @@ func (l *loader) compareWithBase(
 	impact = compareUnits(branch, merged)
 	if slices.ContainsFunc(impact.changes, func(c change) bool { return c.removed }) {
 		listing, err := l.cfg.Repository.Units(commit, l.manifests.Path)
-		if err != nil && !errors.Is(err, gitrepo.ErrPathMissing) {
+		if err != nil && !errors.Is(err, filetree.ErrPathMissing) {
 			return pullImpact{}, nil, nil, err
 		}
 		impact.refuseUnreadable(listing.Refused)

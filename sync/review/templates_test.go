@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/desired/templates"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -19,7 +19,7 @@ import (
 // templatedRepository presents the manifest of each unit as a template.
 type templatedRepository struct{ *fakeEnv }
 
-func (r templatedRepository) Units(commit, dir string) (gitrepo.Listing, error) {
+func (r templatedRepository) Units(commit, dir string) (layout.Listing, error) {
 	listing, err := r.fakeEnv.Units(commit, dir)
 	for i, u := range listing.Units {
 		in := &templates.Input{Config: u.Path + "/" + templates.ConfigFile, Cluster: u.Path + ".example.com", Templates: []templates.File{templates.File(u.Files[0])}}
