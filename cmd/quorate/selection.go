@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -89,7 +89,7 @@ func (s *selection) addFlags(cmd *cobra.Command) {
 
 // isClusterName reports whether an argument has the form of a cluster's name, and not that of a manifest's file.
 func isClusterName(arg string) bool {
-	return clusterNamePattern.MatchString(arg) && strings.Contains(arg, ".") && !gitrepo.IsYAML(arg)
+	return clusterNamePattern.MatchString(arg) && strings.Contains(arg, ".") && !layout.IsYAML(arg)
 }
 
 // completeClusterFlag returns the names of the clusters under the paths that the command line has so far.
@@ -267,7 +267,7 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local
 // readAcceptedSettings returns the last accepted settings of a cluster. found is false if it has none, or no known state store.
 func (s *selection) readAcceptedSettings(ctx context.Context, name string) (settings desired.Settings, found bool, err error) {
 	manifest, _ := findManifest(ctx, name, s.paths) // conflicting manifests were already printed as problems
-	configBase := resolveConfigBase(s.store, manifest.configBase, s.paths[0], name)
+	configBase := resolveConfigBase(s.store, manifest.ConfigBase, s.paths[0], name)
 	if !strings.HasPrefix(configBase, "s3://") || !clusterNamePattern.MatchString(name) {
 		return desired.Settings{}, false, nil
 	}
@@ -275,7 +275,7 @@ func (s *selection) readAcceptedSettings(ctx context.Context, name string) (sett
 	store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{
 		Name:       name,
 		ConfigBase: configBase,
-		Region:     cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
+		Region:     cmp.Or(manifest.Region, os.Getenv("AWS_REGION"), "us-east-1"),
 	})
 	if err != nil {
 		return desired.Settings{}, false, err

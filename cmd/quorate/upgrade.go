@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/upgrade"
 )
@@ -93,8 +94,7 @@ func (o *upgradeOptions) run(ctx context.Context, cmd *cobra.Command) error {
 			continue
 		}
 
-		// The file exists, so it keeps its mode.
-		if err := os.WriteFile(name, edits.Files[path], 0o600); err != nil {
+		if err := replaceText(name, edits.Files[path]); err != nil {
 			return fmt.Errorf("save the upgraded manifest: %w", err)
 		}
 	}
@@ -106,6 +106,19 @@ func (o *upgradeOptions) run(ctx context.Context, cmd *cobra.Command) error {
 		return errProblems
 	}
 	return nil
+}
+
+// replaceText overwrites a file with text. The file keeps its encoding and its mode.
+func replaceText(name string, text []byte) error {
+	original, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	encoded, err := kopsspec.EncodeLike(original, text)
+	if err != nil {
+		return fmt.Errorf("encode %s: %w", name, err)
+	}
+	return os.WriteFile(name, encoded, 0o600)
 }
 
 // openEditor returns an editor of manifest files that covers the whole Git working copy, because the selected clusters may
@@ -123,7 +136,7 @@ func (o *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error)
 			return upgrade.Editor{}, fmt.Errorf("find the working copy of %s: %w", path, err)
 		}
 
-		root, found := gitrepo.FindWorkingCopy(absolute)
+		root, found := layout.FindWorkingCopy(absolute)
 		if !found {
 			editor.Partial = true
 			continue
@@ -135,7 +148,7 @@ func (o *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error)
 		}
 	}
 
-	listing, _, err := gitrepo.ListLocal(paths...)
+	listing, _, err := layout.ListLocal(paths...)
 	if err != nil {
 		return upgrade.Editor{}, fmt.Errorf("list the files of the working copy: %w", err)
 	}

@@ -24,11 +24,10 @@ type Identity struct {
 }
 
 // Identify lists the documents of a file that are meant for kops. Unlike [Decode], it also recognizes documents that have
-// syntax errors, a misspelt apiVersion or kind, or are in UTF-16.
+// syntax errors, a misspelt apiVersion or kind, or an encoding that YAML does not allow.
 func Identify(data []byte) []Identity {
-	data = bytes.ToValidUTF8(bytes.ReplaceAll(data, []byte{0}, nil), nil)
 	var found []Identity
-	for c := range splitDocuments(data) {
+	for c := range splitDocuments(salvageText(data)) {
 		if len(found) > MaxDocuments {
 			break
 		}
@@ -87,12 +86,6 @@ func fieldPattern(key string) *regexp.Regexp {
 // be a kops document.
 func identifyText(c chunk) (Identity, bool) {
 	text := commentLine.ReplaceAll(c.text, nil)
-	firstMatch := func(pattern *regexp.Regexp, text []byte) string {
-		if match := pattern.FindSubmatch(text); match != nil {
-			return string(match[1])
-		}
-		return ""
-	}
 
 	_, metadata, _ := bytes.Cut(text, []byte("metadata"))
 	kind := firstMatch(kindText, text)
@@ -101,6 +94,14 @@ func identifyText(c chunk) (Identity, bool) {
 		return Identity{}, false
 	}
 	return newIdentity(kind, firstMatch(nameText, metadata), label, c.lineOffset+1), true
+}
+
+// firstMatch returns what the first match of a pattern captures, or "".
+func firstMatch(pattern *regexp.Regexp, text []byte) string {
+	if match := pattern.FindSubmatch(text); match != nil {
+		return string(match[1])
+	}
+	return ""
 }
 
 func newIdentity(kind, name, label string, line int) Identity {

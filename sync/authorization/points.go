@@ -104,7 +104,7 @@ func (p *Pass) readEntry(name string, entry Entry) (point, error) {
 
 func (p *Pass) readCluster(name, commit, store string) (_ Version, isValid bool, _ error) {
 	units, err := p.check.cfg.Service.ReadUnits(commit, store)
-	if errors.Is(err, gitrepo.ErrPathMissing) || errors.Is(err, gitrepo.ErrTooLarge) {
+	if errors.Is(err, filetree.ErrPathMissing) || errors.Is(err, gitrepo.ErrTooLarge) {
 		return Version{}, false, nil
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/authorization"
@@ -188,7 +189,7 @@ func (l *loader) compareRules(ctx context.Context, impact *pullImpact, book base
 // readUnitsAt reads the manifests at a commit. It returns nil if the commit does not have the clusters' folder.
 func (l *loader) readUnitsAt(commit string, kops manifests.Kops) (map[string]manifests.Unit, error) {
 	units, err := l.manifests.AtWith(commit, l.readRules(commit).StateStore, kops)
-	if errors.Is(err, gitrepo.ErrPathMissing) {
+	if errors.Is(err, filetree.ErrPathMissing) {
 		return nil, nil
 	}
 	return units, err
@@ -238,7 +239,7 @@ func (l *loader) compareWithBase(
 	impact = compareUnits(branch, merged)
 	if slices.ContainsFunc(impact.changes, func(c change) bool { return c.removed }) {
 		listing, err := l.cfg.Repository.Units(commit, l.manifests.Path)
-		if err != nil && !errors.Is(err, gitrepo.ErrPathMissing) {
+		if err != nil && !errors.Is(err, filetree.ErrPathMissing) {
 			return pullImpact{}, nil, nil, err
 		}
 		impact.refuseUnreadable(listing.Refused)

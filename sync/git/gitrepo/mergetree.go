@@ -1,6 +1,7 @@
 package gitrepo
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -75,7 +76,7 @@ func (m *merger) mergeRoots(ancestor, base, head plumbing.Hash) (plumbing.Hash, 
 	return root.hash, nil
 }
 
-// mergeOutside merges an entry of which nothing is read. The result serves only the search for misplaced manifests.
+// mergeOutside merges an entry of which nothing is read. The caller may search the result, but must not rely on it.
 func (m *merger) mergeOutside(entry unmergedEntry, depth int) (version, error) {
 	merged, err := m.outside.mergeEntry(entry.ancestor, entry.base, entry.head, entry.path, depth)
 	if errors.Is(err, ErrTooLarge) {
@@ -222,6 +223,9 @@ func (m *merger) readText(blob plumbing.Hash) (text string, ok bool, err error) 
 	m.bytesRead += int64(len(data))
 	return string(data), true, nil
 }
+
+// isBinary reports whether data has a NUL byte, which is Git's test.
+func isBinary(data []byte) bool { return bytes.IndexByte(data, 0) >= 0 }
 
 func (m *merger) writeObject(o object.Object) (plumbing.Hash, error) {
 	encoded, err := encodeObject(o)

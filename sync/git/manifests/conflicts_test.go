@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -27,10 +28,6 @@ spec: {role: Node, image: ubuntu, machineType: m5.large, subnets: [us-east-1a]}
 
 func batchGroupWith(before, after string) string {
 	return strings.Replace(batchGroup, before, after, 1)
-}
-
-func toUTF16(text string) string {
-	return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 }
 
 // The possible outcomes for the cluster ha.example.com and its instance group batch.
@@ -80,7 +77,7 @@ func TestACommitAndAWorkingCopyAgreeOnWhenAGroupIsDeleted(t *testing.T) {
 		"moved with that typo":  {files{sibling: batchGroupWith("ha.example", "ha.exmaple")}, blocked},
 		"renamed without label": {files{own + ".bak": batchGroupWith("kops.k8s.io/cluster", "team")}, blocked},
 		"in a List":             {files{own: "apiVersion: v1\nkind: List\nitems:\n- " + strings.ReplaceAll(batchGroup, "\n", "\n  ")}, blocked},
-		"in UTF-16":             {files{"clusters/ha/groups/batch.yaml": toUTF16(batchGroup)}, blocked},
+		"in UTF-16":             {files{"clusters/ha/groups/batch.yaml": encodings["UTF-16LE"](batchGroup)}, kept},
 		"too large":             {files{own: batchGroup + padding}, blocked},
 		"moved and too large":   {files{sibling: batchGroup + padding}, blocked},
 		"a link":                {files{own: "-> ../../shared/x", "shared/x": "nothing"}, blocked},
@@ -168,7 +165,7 @@ func problemsOf(units map[string]manifests.Unit) string {
 
 func readLocal(t *testing.T, paths ...string) map[string]manifests.Unit {
 	t.Helper()
-	listing, _, err := gitrepo.ListLocal(paths...)
+	listing, _, err := layout.ListLocal(paths...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +189,7 @@ func writeFiles(t *testing.T, dir string, all files) {
 }
 
 // commitFiles creates a working copy with one commit, and a mirror of it.
-func commitFiles(t *testing.T, all files) (dir string, repo *gitrepo.Repo, commit string) {
+func commitFiles(t *testing.T, all files) (dir string, repo *manifests.Branch, commit string) {
 	t.Helper()
 	dir = t.TempDir()
 	writeFiles(t, dir, all)
@@ -201,7 +198,7 @@ func commitFiles(t *testing.T, all files) (dir string, repo *gitrepo.Repo, commi
 	if out, err := git.CombinedOutput(); err != nil {
 		t.Fatalf("git: %v: %s", err, out)
 	}
-	repo, err := gitrepo.Open(gitrepo.Config{URL: dir, Dir: t.TempDir()})
+	repo, err := manifests.OpenBranch(gitrepo.Config{URL: dir, Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

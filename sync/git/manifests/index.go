@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
 // document is a kops document anywhere in a repository. It is either in a unit, the set of files that are read together as a
@@ -47,7 +47,7 @@ type documentIndex struct {
 
 // newIndex indexes the kops documents of all units and skipped files. expanded has the output of each unit's templates, and
 // localName translates paths for messages.
-func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, localName func(string) string) documentIndex {
+func (m *Reader) newIndex(listing layout.Listing, expanded []expansion, localName func(string) string) documentIndex {
 	index := documentIndex{
 		localName: localName,
 		byUnit:    map[string][]document{},
@@ -68,12 +68,10 @@ func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, localNa
 		all = append(all, documents...)
 	}
 
-	for _, file := range listing.Skipped {
-		for _, id := range m.identifySkipped(file.Data) {
-			isTemplate := strings.ContainsAny(id.Name+id.Cluster, "{$") // as in {{ .name }} or $NAME
-			if !isTemplate {
-				all = append(all, document{Identity: id, file: file.Path, skipReason: file.Reason})
-			}
+	for _, doc := range m.skippedDocuments(listing) {
+		all = append(all, doc)
+		if !doc.isSkipped() {
+			index.byUnit[doc.unit] = append(index.byUnit[doc.unit], doc)
 		}
 	}
 
@@ -91,6 +89,28 @@ func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, localNa
 	return index
 }
 
+// skippedDocuments returns the documents of the files that are not read. Those of a file that a unit has refused, for example for
+// its size, count as the unit's. Otherwise their cluster would seem to be removed, and not to have an error.
+func (m *Reader) skippedDocuments(listing layout.Listing) []document {
+	refusedBy := map[string]string{}
+	for _, unit := range listing.Units {
+		for _, file := range unit.Refused {
+			refusedBy[file.Path] = unit.Path
+		}
+	}
+
+	var documents []document
+	for _, file := range listing.Skipped {
+		for _, id := range m.identifySkipped(file.Data) {
+			isTemplate := strings.ContainsAny(id.Name+id.Cluster, "{$") // as in {{ .name }} or $NAME
+			if !isTemplate {
+				documents = append(documents, document{Identity: id, file: file.Path, unit: refusedBy[file.Path], skipReason: file.Reason})
+			}
+		}
+	}
+	return documents
+}
+
 // maxOrphans bounds the documents that are compared with every cluster.
 const maxOrphans = 1000
 
@@ -104,7 +124,7 @@ func (m *Reader) identifyCached(key string, data []byte) []kopsspec.Identity {
 // ignore".
 func (m *Reader) identifySkipped(data []byte) []kopsspec.Identity {
 	return m.identities.getOrCompute(fmt.Sprintf("skipped %x", sha256.Sum256(data)), func() []kopsspec.Identity {
-		if gitrepo.IgnoreMarker.Match(data) {
+		if layout.HasIgnoreMarker(data) {
 			return nil
 		}
 		return identifyDocuments(data)

@@ -1,6 +1,8 @@
-package gitrepo
+package layout
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"path"
@@ -8,17 +10,23 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/filetree"
 )
 
 // IgnoreFile is the name of the file that lists what Quorate does not read as manifests in its folder and below, in the syntax
 // of .gitignore.
 const IgnoreFile = ".quorateignore"
 
-// IgnoreMarker matches the comment that excludes a file from the manifests.
-var IgnoreMarker = regexp.MustCompile(`(?m)^#\s*quorate:\s*ignore\s*$`)
+var ignoreMarker = regexp.MustCompile(`(?m)(^|\r)#\s*quorate:\s*ignore\s*($|\r)`)
+
+// HasIgnoreMarker reports whether a text has the comment that excludes its file from the manifests.
+func HasIgnoreMarker(text []byte) bool {
+	// bytes.Contains spares most files the slower regular expression.
+	return bytes.Contains(text, []byte("quorate:")) && ignoreMarker.Match(text)
+}
 
 // Every pattern is tried on every path below its file, so both their number and their length are bounded.
 const (
@@ -29,14 +37,14 @@ const (
 // ignoreRules are the patterns that apply in a folder, the outermost first, and a hash of the files that they are from.
 type ignoreRules struct {
 	patterns []gitignore.Pattern
-	hash     plumbing.Hash
+	hash     [sha256.Size]byte
 }
 
 func (r ignoreRules) matches(e entry) bool {
 	if len(r.patterns) == 0 {
 		return false
 	}
-	isDir := e.mode == filemode.Dir
+	isDir := e.mode == filetree.Dir
 	return gitignore.NewMatcher(r.patterns).Match(strings.Split(e.path, "/"), isDir)
 }
 
@@ -52,7 +60,7 @@ func loadIgnoreRules(files source, dir string) (ignoreRules, error) {
 	}
 
 	file, err := files.lookup(path.Join(dir, IgnoreFile))
-	if errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, filetree.ErrCorrupt) {
 		return ignoreRules{}, err
 	}
 	if err != nil {
@@ -75,13 +83,13 @@ func (r ignoreRules) extend(files source, dir string, entries []entry) (ignoreRu
 		return r, nil
 	}
 
-	patterns := slices.Concat(r.patterns, parseIgnorePatterns(string(text), dir))
+	patterns := slices.Concat(r.patterns, parseIgnorePatterns(string(kopsspec.Text(text)), dir))
 	if len(patterns) > maxIgnorePatterns {
-		return ignoreRules{}, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
+		return ignoreRules{}, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", filetree.ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
 	}
 
-	hashed := fmt.Appendf(nil, "%s %s\n%s", r.hash, dir, text)
-	return ignoreRules{patterns: patterns, hash: plumbing.ComputeHash(plumbing.BlobObject, hashed)}, nil
+	hashed := fmt.Appendf(nil, "%x %s\n%s", r.hash, dir, text)
+	return ignoreRules{patterns: patterns, hash: sha256.Sum256(hashed)}, nil
 }
 
 // parseIgnorePatterns returns the patterns of the [IgnoreFile] in dir.
