@@ -58,6 +58,8 @@ type Facts struct {
 	// IPsecAddonHash is the hash of Cilium's stored addon before its IPsec keys were hidden. It is empty unless the channel
 	// lists that hash.
 	IPsecAddonHash string
+	// CiliumAddonUnread is set if Cilium's stored addon counts as outdated because the role may not read it, and it has no copy.
+	CiliumAddonUnread bool
 
 	// Marks has what Quorate has recorded in tags about applies, rollouts and repairs, by Auto Scaling group or security group.
 	Marks map[topology.Ref]groupstatus.Marks

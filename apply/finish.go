@@ -58,6 +58,10 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		cleanup := condition.Of(condition.LeftToNext, "why", "Cilium has the new tags, so its addon can get needsRollingUpdate back")
 		report.NotReady = append(report.NotReady, cleanup)
 	}
+	if applied && report.State() == Done && addons.MayEndRevocations(e.in.Want, e.in.Kubernetes.Addons) {
+		cleanup := condition.Of(condition.LeftToNext, "why", "the access is revoked, so its prune rules can leave the bootstrap channel")
+		report.NotReady = append(report.NotReady, cleanup)
+	}
 
 	if applied && !e.in.Plan.UpgradeContinues() && report.State() == Done {
 		if e.cfg.Kubernetes == nil && e.in.SaveRollout != nil {

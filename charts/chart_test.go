@@ -51,7 +51,7 @@ func runHelm(t *testing.T, args ...string) (string, error) {
 
 // minimalValues sets only what is required, and fullValues sets everything.
 var (
-	minimalValues = []string{"--set", "repository.url=https://git.example.com/acme/clusters.git"}
+	minimalValues = []string{"--set", "repository.url=https://git.example.com/acme/clusters.git,stateStore=s3://state.example.com"}
 	fullValues    = []string{"--values", "testdata/full.yaml"}
 	valueSets     = map[string][]string{"plain": minimalValues, "full": fullValues}
 )
@@ -147,7 +147,7 @@ func TestHelmConfiguresSignIn(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.ReplaceAll(block, "\n    ", "\n")[4:]), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	all := render(t, "--values", file, "--set", "repository.url=https://git.example.com/clusters.git")
+	all := render(t, "--values", file, "--set", "repository.url=https://git.example.com/clusters.git,stateStore=s3://state.example.com")
 	args := singleObject[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.Containers[0].Args
 	for _, want := range []string{"--oidc-issuer=https://id.example.com/realms/acme", "--oidc-client-secret-file=/etc/quorate/sign-in/client-secret", "--viewers=engineering", "--operators=platform"} {
 		if !slices.Contains(args, want) {
@@ -172,6 +172,7 @@ func TestHelmRejectsInvalidValues(t *testing.T) {
 	}
 	for want, values := range map[string][]string{
 		"url":                     set(nil, "repository.branch=main"),
+		"set stateStore":          set(minimalValues, "stateStore="),
 		"replicas":                set(minimalValues, "replicas=0"),
 		"/web/port":               set(minimalValues, "web.port=99999"),
 		"/aws/roleARN":            set(minimalValues, "aws.roleARN=quorate"),

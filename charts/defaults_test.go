@@ -150,3 +150,15 @@ func renderExampleCluster(t *testing.T, spec string) string {
 	}
 	return string(out)
 }
+
+func TestHelmPlansWithoutTheSandboxOnlyOnRequest(t *testing.T) {
+	for want, values := range map[bool][]string{
+		false: minimalValues,
+		true:  append(slices.Clone(minimalValues), "--set", "planWithoutSandbox=true"),
+	} {
+		args := singleObject[appsv1.StatefulSet](t, render(t, values...), "StatefulSet").Spec.Template.Spec.Containers[0].Args
+		if slices.Contains(args, "--plan-without-sandbox") != want {
+			t.Errorf("arguments = %v, want --plan-without-sandbox among them: %t", args, want)
+		}
+	}
+}

@@ -64,6 +64,10 @@ type Cluster struct {
 	StoredManifests, RenderedManifests []string
 	// ReplacedAddons has the stored content of the bootstrap channel and of its addons by path, where kops would write another, or none.
 	ReplacedAddons map[string]string
+	// UnpublishedAddons has the copies of Cilium's stored addon that the role that plans still lacks, by the name of their document.
+	UnpublishedAddons map[string]topology.AddonCopy
+	// keptObjects are Kubernetes objects that kops gets beside those in the manifests; see [Cluster.WithKeptObjects].
+	keptObjects []string
 	// Warnings are messages about kops's rendering of the manifests. They do not keep Quorate from applying them.
 	Warnings []string
 
@@ -182,7 +186,13 @@ func (c Cluster) Documents() []string {
 	for _, addon := range c.manifest.addons {
 		texts = append(texts, mustMarshalJSON(addon.Raw))
 	}
-	return texts
+	return append(texts, c.keptObjects...)
+}
+
+// WithKeptObjects returns a copy of the cluster whose [Cluster.Documents] have more Kubernetes objects, each as JSON.
+func (c Cluster) WithKeptObjects(objects []string) Cluster {
+	c.keptObjects = slices.Clone(objects)
+	return c
 }
 
 // Addons describes each Kubernetes object among the manifests, which kops installs in the cluster, as in "ServiceAccount

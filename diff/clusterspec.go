@@ -3,7 +3,6 @@ package diff
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -26,11 +25,7 @@ var immutableSettings = map[string]func(want, have string) condition.Condition{
 	"spec.clusterDNSDomain":      checkClusterDomainChange,
 	"spec.keyStore":              checkStoreChange("keyStore"),
 	"spec.secretStore":           checkStoreChange("secretStore"),
-	ciliumIPAMSetting:            checkIPAMChange,
 }
-
-// ciliumIPAMSetting determines where pods get their addresses, so changing it is as disruptive as switching the network plugin.
-const ciliumIPAMSetting = "spec.networking.cilium.ipam"
 
 // refuseImmutableSettings forbids the changes from the completed cluster spec have to want whose rollout could start but never
 // succeed. It modifies and returns changes.
@@ -145,42 +140,6 @@ func checkPodRangeChange(want, have string) condition.Condition {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.PodRangeMoved, "old", have)
-}
-
-func checkIPAMChange(_, _ string) condition.Condition { return condition.Of(condition.NetworkIsCut) }
-
-// networkPluginChange forbids another network plugin in the completed cluster spec, until confirmNetworkSwitch allows it.
-func networkPluginChange(want, have string) []FieldChange {
-	field := newSettingChange("spec.networking", NetworkPlugin(want), NetworkPlugin(have))
-	if field.Want == field.Have || field.Have == "" { // the planner refuses to roll nodes with an unknown spec
-		return nil
-	}
-
-	field.Refuse(condition.Of(condition.NetworkIsCut))
-	return []FieldChange{field}
-}
-
-// NetworkPlugin returns the name of the network plugin in a completed cluster spec, or "" if that is missing or damaged.
-func NetworkPlugin(completedSpec string) string {
-	plugins, _ := yamldoc.Value(yamldoc.ParseMap(completedSpec), "spec", "networking").(map[string]any)
-	return strings.Join(slices.Sorted(maps.Keys(plugins)), " and ")
-}
-
-// confirmNetworkSwitch allows the field changes that interrupt the pod network if the user has confirmed them. Otherwise it
-// replaces their reason with one that says how to confirm.
-func (p Policy) confirmNetworkSwitch(fields []FieldChange) {
-	for i, f := range fields {
-		if !f.Reason.Is(condition.NetworkIsCut) || p.ConfirmNetwork == nil {
-			continue
-		}
-
-		id, confirmed := p.ConfirmNetwork(f.Have, f.Want)
-		if confirmed {
-			fields[i].Effect = InPlace
-		} else {
-			fields[i].Reason = condition.Of(condition.NetworkWouldBeCut, "confirm", id, "old", f.Have)
-		}
-	}
 }
 
 // guardEncryptionKeys forbids a change to the completed cluster spec that takes an encryption key from the API servers, unless

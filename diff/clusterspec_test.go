@@ -139,3 +139,50 @@ func TestLosingAnEncryptionKeyNeedsAConfirmation(t *testing.T) {
 		})
 	}
 }
+
+func TestSettingsThatChangeHowPacketsTravelNeedOneConfirmation(t *testing.T) {
+	spec := func(networking string) topology.Topology {
+		content := "spec: {networking: {" + networking + "}}"
+		return difftest.NewTopology(t, topology.StoreFile{Path: diff.CompletedSpecRef.Name, Content: content, Ownership: topology.Owned})
+	}
+
+	for _, c := range []struct {
+		before, after string
+		requests      int
+	}{
+		{"cilium: {tunnel: vxlan}", "cilium: {tunnel: geneve}", 1},
+		{"cilium: {ipam: kubernetes, tunnel: vxlan}", "cilium: {ipam: eni, tunnel: disabled}", 1},
+		{"cilium: {}", "cilium: {enableEncryption: true, encryptionType: ipsec}", 1},
+		{"cilium: {enableEncryption: true, encryptionType: ipsec}", "cilium: {enableEncryption: true, encryptionType: wireguard}", 1},
+		{"cilium: {autoDirectNodeRoutes: true}", "cilium: {}", 1},
+		{"cilium: {}", "cilium: {extraConfig: {routing-mode: native}}", 1},
+		{"calico: {}", "calico: {wireguardEnabled: true}", 1},
+		{"calico: {}", "calico: {ipipMode: Always}", 1},
+		{"calico: {mtu: 8981}", "calico: {mtu: 1440}", 1},
+		{"flannel: {backend: udp}", "flannel: {backend: vxlan}", 1},
+		{"amazonvpc: {}", "amazonvpc: {env: [{name: AWS_VPC_K8S_CNI_CUSTOM_NETWORK_CFG, value: 'true'}]}", 1},
+		{"kindnet: {masquerade: {enabled: true}}", "kindnet: {masquerade: {enabled: false}}", 1},
+		{"cilium: {tunnel: vxlan}", "calico: {mtu: 1440}", 1},
+
+		{"cilium: {}", "cilium: {debug: true, version: v1.19.0, extraConfig: {log-opt: json}}", 0},
+		{"cilium: {}", "cilium: {enableBPFMasquerade: false}", 0},
+		{"calico: {}", "calico: {ipipMode: CrossSubnet, typhaReplicas: 3}", 0},
+		{"amazonvpc: {}", "amazonvpc: {env: [{name: WARM_IP_TARGET, value: '5'}, {name: AWS_VPC_ENI_MTU, value: '9001'}]}", 0},
+	} {
+		for _, confirmed := range []bool{false, true} {
+			requests := map[string]bool{}
+			policy := diff.Policy{ConfirmNetwork: func(from, to string) (string, bool) {
+				requests[from+" "+to] = true
+				return "id", confirmed
+			}}
+
+			refused := len(planner.Between(policy, spec(c.after), spec(c.before), nil).Forbidden()) > 0
+			if len(requests) != c.requests {
+				t.Errorf("from %s to %s: requests = %v, want %d", c.before, c.after, requests, c.requests)
+			}
+			if want := c.requests > 0 && !confirmed; refused != want {
+				t.Errorf("from %s to %s, confirmed = %t: refused = %t, want %t", c.before, c.after, confirmed, refused, want)
+			}
+		}
+	}
+}

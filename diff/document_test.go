@@ -191,7 +191,7 @@ func TestImmutableClusterSettingsAreForbidden(t *testing.T) {
 		"pods get fewer addresses":           {"100.96.0.0/12", "100.96.0.0/16", "set podCIDR: 100.96.0.0/12"},
 		"pods get more":                      {"100.96.0.0/12", "100.96.0.0/11", ""},
 		"pods get addresses of the VPC":      {"ipam: kubernetes", "ipam: eni", "cannot reach each other"},
-		"pods speak by another tunnel":       {"tunnel: vxlan", "tunnel: geneve", ""},
+		"pods speak by another tunnel":       {"tunnel: vxlan", "tunnel: geneve", "cannot reach each other"},
 		"etcd keeps its backups elsewhere":   {"s3://state/ha.example.com", "s3://elsewhere", "set backups.backupStore: s3://state/ha.example.com/backups/etcd/main"},
 		"etcd gets another patch":            {"3.5.31", "3.5.21", ""},
 		"etcd gets the next minor version":   {"3.5.31", "3.6.12", ""},

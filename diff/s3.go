@@ -16,7 +16,7 @@ func storeFileChanges(want, have topology.StoreFile) []FieldChange {
 	changes := documentChanges(want.Path, want.Content, have.Content)
 	if want.Ref() == CompletedSpecRef && len(changes) > 0 {
 		changes = refuseImmutableSettings(changes, want.Content, have.Content)
-		changes = append(networkPluginChange(want.Content, have.Content), changes...)
+		changes = append(networkChange(want.Content, have.Content), changes...)
 	}
 	changes = refuseLowerMemberCount(changes)
 
@@ -58,15 +58,20 @@ func (c Change) ReplacesKarpenterNodes() bool {
 	return file.Karpenter && (c.Effect == Create || c.Effect == InPlace)
 }
 
-// StopsSparingNodes reports whether the change only writes the setting that [addons.SpareNodes] had left out.
-func (c Change) StopsSparingNodes() bool {
+// OwnObjectsRef refers to the file in which kops keeps the Kubernetes objects that are among the manifests.
+var OwnObjectsRef = topology.StoreFile{Path: "clusteraddons/default"}.Ref()
+
+// RestoresChannel reports whether the change only takes back what [addons.SpareNodes] or [addons.Revoke] had edited.
+func (c Change) RestoresChannel() bool {
 	if c.Ref != addons.ChannelRef || c.Effect != InPlace {
 		return false
 	}
 
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
-	return want.Content != have.Content && addons.DropCiliumRoll(want.Content) == have.Content
+	wanted := addons.DropRevocations(want.Content)
+	stored := addons.DropRevocations(have.Content)
+	return want.Content != have.Content && (wanted == stored || addons.DropCiliumRoll(wanted) == stored)
 }
 
 const storeSecretKeptReason = "keys and secrets are created once and never removed: instances and users may still rely on them"

@@ -93,7 +93,13 @@ func IsEtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string)
 
 // ReadImageFiles returns the state store files in which kops refers to container images, oldest first. others are the already
 // listed objects that sort after the addons folder. It makes one list call, and one read for each file that is not cached.
-func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) ([]topology.BootFile, error) {
+//
+// The files have no secrets. base is the URL of the cluster's folder.
+func ReadImageFiles(ctx context.Context, stores kopsstore.Opener, base string, others []kopsstore.Object) ([]topology.BootFile, error) {
+	store, err := stores.Open(ctx, base)
+	if err != nil {
+		return nil, err
+	}
 	files, err := store.Objects(ctx, kopsstore.AddonsFolder, "")
 	if err != nil {
 		return nil, err
@@ -107,6 +113,11 @@ func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopssto
 	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.LastModified.Compare(b.LastModified) })
 
 	return awsapi.MapConcurrently(ctx, files, func(ctx context.Context, object kopsstore.Object) (topology.BootFile, error) {
+		if topology.MayHoldSecret(object.Key) {
+			addon, err := ReadSecretAddon(ctx, stores, base, object)
+			return topology.BootFile{Path: object.Key, Content: addon.Manifest}, err
+		}
+
 		text, err := store.Read(ctx, object.Key)
 		if err != nil {
 			return topology.BootFile{}, err

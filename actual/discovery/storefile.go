@@ -2,7 +2,6 @@ package discovery
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,13 +20,14 @@ import (
 func ObserveStore(ctx context.Context, stores kopsstore.Opener, base string, want topology.Topology, state actual.State) (actual.State, error) {
 	observer := storeObserver{
 		stores:   stores,
+		base:     base,
 		want:     want,
 		state:    state,
 		found:    map[string]kopsstore.Object{},
 		contents: map[string]string{},
 	}
 
-	if err := observer.readStore(ctx, base); err != nil {
+	if err := observer.readStore(ctx); err != nil {
 		return actual.State{}, fmt.Errorf("observe the state store: %w", err)
 	}
 	return observer.buildState(base)
@@ -39,6 +39,7 @@ const completedSpec = "cluster-completed.spec"
 // A storeObserver is the working state of one call to [ObserveStore].
 type storeObserver struct {
 	stores       kopsstore.Opener
+	base         string
 	clusterStore kopsstore.Store
 	want         topology.Topology
 	state        actual.State
@@ -49,8 +50,8 @@ type storeObserver struct {
 }
 
 // readStore fills in found and contents. Its errors need no wrapping, because the store's own name the action and the URL.
-func (s *storeObserver) readStore(ctx context.Context, base string) error {
-	store, err := s.stores.Open(ctx, base)
+func (s *storeObserver) readStore(ctx context.Context) error {
+	store, err := s.stores.Open(ctx, s.base)
 	if err != nil {
 		return err
 	}
@@ -133,16 +134,19 @@ func (s *storeObserver) statFile(ctx context.Context, path string) (*kopsstore.O
 func (s *storeObserver) readContents(ctx context.Context) error {
 	wanted := s.wantedContents()
 
-	var changed []string
+	var changed, ciliumAddons []string
 	for _, path := range slices.Sorted(maps.Keys(wanted)) {
 		object, exists := s.found[path]
 		if !exists {
 			continue
 		}
 
-		if object.Digest == kopsstore.DigestOf([]byte(wanted[path])) {
+		switch {
+		case object.Digest == kopsstore.DigestOf([]byte(wanted[path])):
 			s.contents[path] = wanted[path]
-		} else {
+		case strings.HasPrefix(path, topology.CiliumFolder):
+			ciliumAddons = append(ciliumAddons, path)
+		default:
 			changed = append(changed, path)
 		}
 	}
@@ -153,7 +157,18 @@ func (s *storeObserver) readContents(ctx context.Context) error {
 	}
 
 	maps.Copy(s.contents, texts)
-	s.hideIPsecKeys()
+
+	// These come last, because they are checked against the channel.
+	for _, path := range ciliumAddons {
+		addon, err := ReadSecretAddon(ctx, s.stores, s.base, s.found[path])
+		if err != nil {
+			return err
+		}
+		if addon.Hash == "" {
+			addon.AddonCopy = s.inferCiliumAddon(path, wanted)
+		}
+		s.addCiliumAddon(path, addon.AddonCopy)
+	}
 	return nil
 }
 
@@ -194,31 +209,6 @@ func (s *storeObserver) readFile(ctx context.Context, path string) (string, erro
 		return "", err
 	}
 	return string(text), nil
-}
-
-// hideIPsecKeys replaces the IPsec keys in the Cilium addon with a placeholder before any other code sees them. If the keys are
-// outdated, it uses a different placeholder, so that the plan rewrites the addon. The keys are outdated if the secret is newer
-// than the addon, or if kops's bootstrap channel does not have the addon's hash.
-func (s *storeObserver) hideIPsecKeys() {
-	for path, addon := range s.contents {
-		if !strings.HasPrefix(path, topology.CiliumFolder) {
-			continue
-		}
-
-		keys := topology.NoIPsecKeys
-		channel := s.contents[topology.BootstrapChannel]
-		isSecretNewer := s.found[topology.CiliumPassword].LastModified.After(s.found[path].LastModified)
-		channelLacksHash := topology.WithIPsecKeys(channel, addon, keys) == channel // there was no hash to replace
-		if isSecretNewer || channelLacksHash {
-			keys = topology.OutdatedIPsecKeys
-		}
-
-		if !channelLacksHash {
-			s.state.Facts.IPsecAddonHash = fmt.Sprintf("%x", sha256.Sum256([]byte(addon)))
-		}
-		s.contents[path] = topology.WithIPsecKeys(addon, addon, keys)
-		s.contents[topology.BootstrapChannel] = topology.WithIPsecKeys(channel, addon, keys)
-	}
 }
 
 // buildState returns a copy of the AWS state with the observed files and secrets added.

@@ -34,7 +34,7 @@ var implicitDependencies = map[topology.Kind]topology.Kind{
 var addonChannel = topology.StoreFile{Path: topology.BootstrapChannel}.Ref()
 
 // clusterManifest must be written after the channel. Until then, it has the tags of the addons that the channel lists; see
-// addons.SpareNodes.
+// addons.SpareNodes. Like [diff.OwnObjectsRef], it also shows which access is yet to be revoked; see prune.RevokeAccess.
 var clusterManifest = topology.StoreFile{Path: topology.ClusterManifest}.Ref()
 
 // sortKey returns the key by which a change is sorted. It puts the addon channel after the other files in its folder.
@@ -51,7 +51,8 @@ func dependsOn(resource topology.Resource, other topology.Ref) bool {
 	if resource.Ref() == addonChannel && isAddon {
 		return true
 	}
-	if resource.Ref() == clusterManifest && other == addonChannel {
+	isManifest := resource.Ref() == clusterManifest || resource.Ref() == diff.OwnObjectsRef
+	if isManifest && other == addonChannel {
 		return true
 	}
 	return slices.Contains(topology.Dependencies(resource), other) || implicitDependencies[resource.Ref().Kind] == other.Kind

@@ -89,6 +89,7 @@ var checks = []check{
 	{what: "ranges of subnets", run: checkRanges},
 	{what: "elastic IPs", run: checkElasticIPs},
 	{what: "quotas", run: checkQuotas},
+	{what: "limits", run: checkLimits},
 	{what: "keys", run: checkKeys},
 	{what: "access logs", run: checkAccessLogs},
 	{what: "the bucket of the issuer", run: checkIssuer},

@@ -17,7 +17,7 @@ repository:
   path: ""
   shard: "" # this release's name, if several releases watch different paths; see docs/how-to/deploy.md#shard-a-repository
 
-# The kops state store, such as s3://state.example.com. With it, a new pod finds its clusters and repairs nodes while Git is down.
+# The kops state store, such as s3://state.example.com. Required unless planOnly: a new pod finds its clusters there while Git is down.
 stateStore: ""
 
 # The kind of Git host, such as github or git, if it cannot be detected from the URL. See docs/how-to/connect-a-git-host.md.
@@ -44,6 +44,9 @@ credentials:
 
 # Only plan, and change nothing. This runs one pod, and needs only a read-only role. See docs/how-to/deploy.md.
 planOnly: false
+
+# Plan pull requests even on a node without Landlock, where their authors could make kops read the pod's credentials.
+planWithoutSandbox: false
 
 # One replica is the leader, and the others are on standby. See docs/how-to/deploy.md.
 replicas: 2

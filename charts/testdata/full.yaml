@@ -1,6 +1,7 @@
 image: {repository: registry.example.com/quorate, digest: "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"}
 imagePullSecrets: [{name: registry}]
 repository: {url: "https://github.com/acme/clusters.git", branch: live, path: clusters}
+stateStore: s3://state.example.com
 host: {kind: github, url: "https://github.example.com", app: {id: 123456789, installation: 42}}
 credentials:
   secret: quorate-credentials

@@ -75,7 +75,7 @@ func (s *selection) addFlags(cmd *cobra.Command) {
 
 		// quorate import names a folder after its cluster.
 		s.named = args[0]
-		if _, err := os.Stat(s.named); err == nil {
+		if _, err := os.Stat(s.named); err == nil && !s.readsStateStore() {
 			return parsePaths(cmd, args)
 		}
 
@@ -86,6 +86,9 @@ func (s *selection) addFlags(cmd *cobra.Command) {
 		return parsePaths(cmd, args[1:])
 	}
 }
+
+// readsStateStore reports whether a name means the cluster that runs from the given state store, whatever the current folder has.
+func (s *selection) readsStateStore() bool { return s.healthAccess != nil && s.store != "" }
 
 // isClusterName reports whether an argument has the form of a cluster's name, and not that of a manifest's file.
 func isClusterName(arg string) bool {
@@ -146,6 +149,11 @@ func (s *selection) loadManifests(ctx context.Context) (localManifests, error) {
 // loadClusters returns the selected clusters and the warnings, and prints errors in the manifests to w. If some manifests are
 // invalid, it returns the valid clusters together with errProblems. If --cluster names a valid cluster, all problems are ignored.
 func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desired.Cluster, warnings []desired.Problem, err error) {
+	if s.readsStateStore() && s.name != "" && !s.hasPaths {
+		found, err = s.loadRunningCluster(ctx)
+		return found, nil, err
+	}
+
 	local, err := s.loadManifests(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/awssim"
@@ -63,6 +65,7 @@ func TestHealthCommandsFallBackToTheAcceptedSettings(t *testing.T) {
 				name:         c.cluster,
 				store:        c.store,
 				paths:        []string{dir},
+				hasPaths:     true,
 				healthAccess: func() *access.Provider { return provider },
 			}
 			found, _, err := s.loadClusters(t.Context(), io.Discard)
@@ -70,5 +73,52 @@ func TestHealthCommandsFallBackToTheAcceptedSettings(t *testing.T) {
 				t.Errorf("got %d clusters and the error %v, want the cluster with its accepted settings", len(found), err)
 			}
 		})
+	}
+}
+
+func TestANameWithAStateStoreMeansTheClusterThatRuns(t *testing.T) {
+	const name = "ha.example.com"
+	provider := storeSettings(t, desired.Settings{Name: name, Region: "us-east-1", ConfigBase: "s3://state.example.com/" + name, Digest: "accepted"})
+
+	for _, folder := range []string{"examples", name} {
+		t.Run("a manifest of that name in the folder "+folder, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			if err := os.Mkdir(folder, 0o700); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(filepath.Join(folder, "cluster.yaml"), examples.HA, 0o600); err != nil {
+				t.Fatal(err)
+			}
+
+			cmd := &cobra.Command{}
+			s := selection{healthAccess: func() *access.Provider { return provider }}
+			s.addFlags(cmd)
+			s.store = "s3://state.example.com"
+			if err := cmd.Args(cmd, []string{name}); err != nil {
+				t.Fatal(err)
+			}
+
+			found, _, err := s.loadClusters(t.Context(), io.Discard)
+			if len(found) != 1 || found[0].Digest != "accepted" {
+				t.Errorf("got %d clusters and the error %v, want the cluster with its accepted settings", len(found), err)
+			}
+		})
+	}
+}
+
+func TestANameFindsAClusterThatOnlyKopsHasApplied(t *testing.T) {
+	provider := storeSettings(t, desired.Settings{Name: "other.example.com", Region: "us-east-1", ConfigBase: "s3://state.example.com/other.example.com"})
+	folder, err := provider.WritableBuckets(desired.Cluster{Region: "us-east-1"}).OpenUnrestricted(t.Context(), "s3://state.example.com/ha.example.com")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := folder.Put(t.Context(), "config", examples.HA, ""); err != nil {
+		t.Fatal(err)
+	}
+
+	s := selection{name: "ha.example.com", store: "s3://state.example.com", healthAccess: func() *access.Provider { return provider }}
+	found, _, err := s.loadClusters(t.Context(), io.Discard)
+	if len(found) != 1 || found[0].Region != "us-east-1" {
+		t.Errorf("got %d clusters and the error %v, want the cluster in the state store", len(found), err)
 	}
 }

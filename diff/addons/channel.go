@@ -33,9 +33,11 @@ type Entry struct {
 
 // A PruneRule selects the objects of an addon that kops deletes. Without namespaces, it applies to all.
 type PruneRule struct {
-	Group      string   `yaml:"group"`
-	Kind       string   `yaml:"kind"`
-	Namespaces []string `yaml:"namespaces"`
+	Group      string   `json:"group,omitempty" yaml:"group"`
+	Kind       string   `json:"kind" yaml:"kind"`
+	Namespaces []string `json:"namespaces,omitempty" yaml:"namespaces"`
+	// FieldSelector limits a rule of [NewRevocation] to one name.
+	FieldSelector string `json:"fieldSelector,omitempty" yaml:"fieldSelector"`
 }
 
 // ParseChannel returns the addons in a bootstrap channel file. It returns nil for invalid YAML, which the kops channels
@@ -58,7 +60,8 @@ func (e Entry) Path() string { return "addons/" + e.Manifest }
 func (e Entry) Prunes(object map[string]any) bool {
 	return slices.ContainsFunc(e.Prune.Kinds, func(rule PruneRule) bool {
 		inNamespace := len(rule.Namespaces) == 0 || slices.Contains(rule.Namespaces, yamldoc.String(object, "metadata", "namespace"))
-		return inNamespace && rule.Group+"/"+rule.Kind == manifest.GroupKind(object)
+		hasName := rule.FieldSelector == "" || rule.FieldSelector == selectName(yamldoc.String(object, "metadata", "name"))
+		return inNamespace && hasName && rule.Group+"/"+rule.Kind == manifest.GroupKind(object)
 	})
 }
 

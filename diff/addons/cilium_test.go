@@ -250,7 +250,7 @@ func TestOnlyTheReturnOfCiliumsSettingIsExemptFromDrift(t *testing.T) {
 				Have:   topology.StoreFile{Path: topology.BootstrapChannel, Content: c.stored},
 			}
 
-			if got := change.StopsSparingNodes(); got != c.want {
+			if got := change.RestoresChannel(); got != c.want {
 				t.Errorf("StopsSparingNodes() = %t, want %t", got, c.want)
 			}
 		})

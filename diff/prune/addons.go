@@ -11,14 +11,15 @@ import (
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/diff/security"
 	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/yamldoc"
 )
 
 // The kops channels tool never uninstalls an addon. When it updates one, it deletes the objects that have left the manifest only
-// if the channel lists their kind under prune (k8s.io/kops/channels/pkg/channels/prune.go). Quorate has no permission to delete
-// such objects, so the plan lists them.
+// if the channel lists their kind under prune (k8s.io/kops/channels/pkg/channels/prune.go). [RevokeAccess] adds rules for those
+// that give access, and the plan lists the others.
 
 // ListKeptAddons adds to [diff.Plan.Kept] the addons and Kubernetes objects that the plan removes from the state store, and that stay in
 // the cluster. replaced has the stored content of the addon files that differ from those in want, by path.
@@ -41,24 +42,27 @@ func ListKeptAddons(plan *diff.Plan, want topology.Topology, replaced map[string
 		}
 
 		for _, object := range removed {
-			if !wanted[successor].Prunes(object) {
+			switch {
+			case !wanted[successor].Prunes(object):
 				plan.Kept = append(plan.Kept, describeKeptObject(addon, object))
+			case grantsAccess(object) && len(wanted[successor].Revocations()) > 0:
+				plan.AddNote(addons.ChannelRef, "the control plane deletes "+printable.Line(manifest.Title(object))+", which revokes its access")
 			}
 		}
 	}
 }
 
-// ListKeptOwnObjects adds the Kubernetes objects among the stored manifests to [diff.Plan.Kept], if the commit removes the last of them.
-// Their file then stays in the state store, as with kops replace, so no addon changes.
-func ListKeptOwnObjects(plan *diff.Plan, want topology.Topology, inventory diff.Inventory, stored []string) {
-	file := topology.StoreFile{Path: "clusteraddons/default"}.Ref()
-	if _, isWanted := want.Get(file); isWanted || !inventory.Contains(file.String()) {
+// ListKeptOwnObjects adds the Kubernetes objects among the rendered manifests to [diff.Plan.Kept], if the commit removes the last of them.
+// Their file then stays in the state store, as with kops replace, so no addon changes. Call it only for manifests without objects.
+func ListKeptOwnObjects(plan *diff.Plan, inventory diff.Inventory, rendered []string) {
+	file := diff.OwnObjectsRef
+	if !inventory.Contains(file.String()) {
 		return
 	}
 
-	objects := manifest.Parse(manifest.Set{Documents: stored}).Objects
+	objects := manifest.Parse(manifest.Set{Documents: rendered}).Objects
 	for _, key := range slices.Sorted(maps.Keys(objects)) {
-		kept := describeKeptObject(addons.Entry{Name: "cluster-addons.kops.k8s.io"}, objects[key])
+		kept := describeKeptObject(addons.Entry{Name: addons.OwnObjects}, objects[key])
 		kept.Reason += "; first remove " + file.Name + " from the state store, from which kops would install it again"
 		plan.Kept = append(plan.Kept, kept)
 	}
@@ -120,9 +124,14 @@ func isContainer(object map[string]any) bool {
 // accessKinds are the kinds that give an identity access to the cluster.
 var accessKinds = []string{
 	"iamauthenticator.k8s.aws/IAMIdentityMapping",
+	"rbac.authorization.k8s.io/ClusterRole",
 	"rbac.authorization.k8s.io/ClusterRoleBinding",
+	"rbac.authorization.k8s.io/Role",
 	"rbac.authorization.k8s.io/RoleBinding",
 }
+
+// namespacedAccessKinds are the kinds with a namespace among those for which [grantsAccess] can be true.
+var namespacedAccessKinds = []string{"/ConfigMap", "rbac.authorization.k8s.io/Role", "rbac.authorization.k8s.io/RoleBinding"}
 
 func grantsAccess(object map[string]any) bool {
 	return slices.Contains(accessKinds, manifest.GroupKind(object)) || manifest.Title(object) == "ConfigMap kube-system/aws-auth"

@@ -77,7 +77,8 @@ func TestWhatIsUsedOrHandedOverIsKept(t *testing.T) {
 		"a gateway that a transit gateway replaces is deleted": {
 			have:    zone,
 			want:    resources{private, utility, transit},
-			deleted: resources{address, nat},
+			deleted: resources{nat},
+			kept:    resources{address},
 		},
 		"a replaced gateway stays for another team's route table": {
 			have:  zone,
@@ -89,12 +90,14 @@ func TestWhatIsUsedOrHandedOverIsKept(t *testing.T) {
 			have:      zone,
 			users:     map[topology.Ref][]string{private.Ref(): {"i-1"}},
 			instances: []topology.Instance{{ID: "i-1", Group: workers.Ref()}},
-			deleted:   zone,
+			deleted:   resources{private, utility, nat, table},
+			kept:      resources{address},
 		},
 		"a utility subnet keeps no NAT gateway": {
 			have:    zone,
 			want:    resources{utility},
-			deleted: resources{private, address, nat, table},
+			deleted: resources{private, nat, table},
+			kept:    resources{address},
 		},
 		"a database keeps its subnet, with its range and its egress": {
 			have:  slices.Concat(zone, resources{block}),

@@ -27,6 +27,7 @@ func PlanDeletions(in diff.Input, plan *diff.Plan) {
 
 	keepWhatIsUsed(in, plan)
 	KeepOverridden(plan, in.Lifecycles)
+	keepAddresses(plan)
 	deleteWithParents(in, plan)
 	refuseReplacementsInUse(in, plan)
 	refuseTakenAddresses(in, plan)
@@ -67,6 +68,22 @@ func planDeletion(in diff.Input, plan *diff.Plan, have topology.Resource) {
 	}
 
 	plan.Changes = append(plan.Changes, change)
+}
+
+// keepAddresses lists the Elastic IPs that have left the manifests as kept. Others may have them in allowlists, and no revert would
+// get a released one again. One that quorate.dev/remove-unmanaged names is still released.
+func keepAddresses(plan *diff.Plan) {
+	const reason = "a released Elastic IP cannot be had again; AWS charges for it until you release it"
+
+	var changes []diff.Change
+	for _, change := range plan.Changes {
+		if change.ReleasesAddress() && !change.Reason.Is(condition.UnmanagedRemovalRequested) {
+			plan.Kept = append(plan.Kept, diff.Kept{Ref: change.Ref, Reason: reason})
+		} else {
+			changes = append(changes, change)
+		}
+	}
+	plan.Changes = changes
 }
 
 // KeepOverridden removes two kinds of deletions from the plan: those that a lifecycle override prevents, and those of resources

@@ -77,3 +77,25 @@ func countEffects(p diff.Plan) map[diff.Effect]int {
 	}
 	return counts
 }
+
+func TestAnElasticIPIsReleasedOnlyOnRequest(t *testing.T) {
+	address := topology.ElasticIP{Name: "a", Ownership: topology.Owned}
+	gateway := topology.NATGateway{Name: "a", ElasticIP: address.Ref(), Ownership: topology.Owned}
+	have := difftest.NewTopology(t, address, gateway)
+
+	plan := planner.Between(diff.Policy{}, topology.Topology{}, have, nil)
+	if len(plan.Changes) != 1 || plan.Change(gateway.Ref()).Effect != diff.Delete {
+		t.Errorf("changes = %+v, want only the deletion of the gateway", plan.Changes)
+	}
+	if len(plan.Kept) != 1 || plan.Kept[0].Ref != address.Ref() {
+		t.Errorf("kept = %+v, want the address", plan.Kept)
+	}
+
+	requested := diff.Policy{Unmanaged: []diff.Unmanaged{{Item: diff.Item{Ref: address.Ref()}, Remove: true}}}
+	if !planner.Between(requested, topology.Topology{}, have, nil).Change(address.Ref()).ReleasesAddress() {
+		t.Error("an address that quorate.dev/remove-unmanaged names is not released")
+	}
+	if !diff.Teardown(have, nil).Change(address.Ref()).ReleasesAddress() {
+		t.Error("the address is not released with its cluster")
+	}
+}

@@ -2,12 +2,15 @@ package prune_test
 
 import (
 	"net/netip"
+	"reflect"
 	"testing"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/addons"
 	"github.com/quorate/quorate/diff/prune"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/difftest"
 )
 
 func TestWhichRulesAreRevokedWithoutWaiting(t *testing.T) {
@@ -75,6 +78,64 @@ func TestAnOldTemplateCannotJoinAfterTheCAIsPromoted(t *testing.T) {
 	} {
 		if got := (diff.Change{Have: c.have, Want: c.want, Fields: []diff.FieldChange{{Path: "template"}}}).OldTemplateCannotJoin(); got != c.cannotJoin {
 			t.Errorf("%s: OldTemplateCannotJoin = %t, want the opposite", name, got)
+		}
+	}
+}
+
+func TestRemovedAccessIsPrunedUntilTheControlPlaneHasAppliedThat(t *testing.T) {
+	const (
+		path     = "addons/own.yaml"
+		binding  = "{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: 'a,b', namespace: shop}}\n"
+		settings = "{apiVersion: v1, kind: ConfigMap, metadata: {name: motd, namespace: shop}}\n"
+		ownRule  = "    prune:\n      kinds:\n      - kind: Service\n"
+	)
+	channelOf := func(hash, prune string) string {
+		return "spec:\n  addons:\n  - manifest: own.yaml\n    manifestHash: " + hash + "\n    name: " + addons.OwnObjects + "\n" + prune +
+			"    selector: {}\n  - manifest: other.yaml\n    name: other\n"
+	}
+	storeOf := func(channel string) topology.Topology {
+		return difftest.NewTopology(t, topology.StoreFile{Path: topology.BootstrapChannel, Content: channel}, topology.StoreFile{Path: path})
+	}
+	readChannel := func(store topology.Topology) topology.StoreFile {
+		channel, _ := topology.Find[topology.StoreFile](store, addons.ChannelRef)
+		return channel
+	}
+	installed := func(hash string) prune.StoredAddons {
+		return prune.StoredAddons{Installed: func() map[string]string { return map[string]string{addons.OwnObjects: hash} }}
+	}
+	wantRules := []addons.PruneRule{
+		{Group: "rbac.authorization.k8s.io", Kind: "RoleBinding", Namespaces: []string{"shop"}, FieldSelector: `metadata.name=a\,b`},
+	}
+
+	for _, ofKops := range []string{"", ownRule} {
+		before := storeOf(channelOf("old", ofKops))
+		rendered := storeOf(channelOf("new", ofKops))
+		replaced := map[string]string{topology.BootstrapChannel: readChannel(before).Content, path: binding + "---\n" + settings}
+		revoking := prune.RevokeAccess(rendered, before, prune.StoredAddons{Replaced: replaced})
+
+		for name, want := range map[string]topology.Topology{
+			"the commit's plan":             revoking,
+			"a plan after an interruption":  prune.RevokeAccess(rendered, before, prune.StoredAddons{Manifests: []string{binding}}),
+			"a plan before that is applied": prune.RevokeAccess(rendered, revoking, installed("old")),
+			"another commit before that":    prune.RevokeAccess(storeOf(channelOf("newer", ofKops)), revoking, installed("")),
+		} {
+			if got := addons.ParseChannel(readChannel(want))[0].Revocations(); !reflect.DeepEqual(got, wantRules) {
+				t.Errorf("%s has the rules %+v, want %+v", name, got, wantRules)
+			}
+		}
+
+		var plan diff.Plan
+		prune.ListKeptAddons(&plan, revoking, replaced)
+		if len(plan.Kept) != 1 || plan.Kept[0].Part != "ConfigMap shop/motd" {
+			t.Errorf("kept = %+v, want only the ConfigMap", plan.Kept)
+		}
+
+		last := readChannel(prune.RevokeAccess(rendered, revoking, installed("new")))
+		if last.Content != readChannel(rendered).Content {
+			t.Errorf("once it is applied, the channel is not that of kops:\n%s", last.Content)
+		}
+		if cleanup := (diff.Change{Ref: last.Ref(), Effect: diff.InPlace, Want: last, Have: readChannel(revoking)}); !cleanup.RestoresChannel() {
+			t.Error("the removal of the rule would count as a correction of drift")
 		}
 	}
 }

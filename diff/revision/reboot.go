@@ -3,6 +3,7 @@ package revision
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"sigs.k8s.io/yaml"
 
@@ -33,6 +34,10 @@ var (
 	// volatilePath matches the directories that are in memory, or that systemd-tmpfiles may clear at boot (file-hierarchy(7)).
 	volatilePath = regexp.MustCompile(`^/(run|var/run|tmp|dev|proc|sys)/`)
 
+	// vendorImage matches the images of the distributions' own accounts, by kops's aliases for those or by their IDs, and AWS's public
+	// parameters. Any other image may have units that wait for nodeup.
+	vendorImage = regexp.MustCompile(`^(ssm:/aws/service/|(amazon|amazon\.com|debian\d*|flatcar|redhat|redhat\.com|rocky|rockylinux|ubuntu|` +
+		`075585003325|099720109477|136693071363|137112412989|309956199498|792107900819)/)`)
 	// imageWithoutModules matches the distributions on which nodeup loads nf_conntrack for kube-proxy, or ip_set for Calico: Rocky 9,
 	// and those that have only nftables (loadKernelModules in kops's upup/pkg/fi/nodeup).
 	imageWithoutModules = regexp.MustCompile(`(?i)rocky-9|(rocky|rhel|centos.stream).1\d|fedora`)
@@ -46,7 +51,7 @@ var (
 // files are the boot files that go with the template.
 //
 // nodeup runs at each boot, and stops before its first task unless the stored configuration has the hash in the instance's user data
-// (Run in kops's upup/pkg/fi/nodeup). New nodeLabels change that file. The kubelet, containerd, static pods, certificates, sysctls and
+// (Run in kops's upup/pkg/fi/nodeup). New nodeLabels change that file. The kubelet, containerd, static pods, sysctls and
 // Cilium's mounts are files or enabled units, so they do not need nodeup.
 func FindRebootLoss(template topology.LaunchTemplate, files []topology.BootFile) string {
 	i := slices.IndexFunc(files, topology.BootFile.IsNodeupConfig)
@@ -60,6 +65,8 @@ func FindRebootLoss(template topology.LaunchTemplate, files []topology.BootFile)
 	}
 
 	switch {
+	case servesAPI(files[i]): // on these nodes, nodeup signs the certificates itself
+		return "the renewal of its certificates"
 	case len(config.VolumeMounts) > 0: // VolumesBuilder writes neither /etc/fstab nor a mount unit
 		return "its volumeMounts"
 	case slices.ContainsFunc(slices.Concat(config.Hooks...), nodeupHook.needsNodeup):
@@ -72,8 +79,15 @@ func FindRebootLoss(template topology.LaunchTemplate, files []topology.BootFile)
 		return "the kernel modules that nodeup loads on its distribution"
 	case config.UsesNoneDNS && imageThatResetsHosts.MatchString(template.Image): // EtcHostsBuilder
 		return "the API's address in /etc/hosts"
+	case !vendorImage.MatchString(template.Image):
+		return "whatever needs nodeup on an image that Quorate does not know"
 	}
 	return ""
+}
+
+// servesAPI reports whether a nodeup configuration is that of a control-plane node or an API server.
+func servesAPI(config topology.BootFile) bool {
+	return strings.HasPrefix(config.Path, "igconfig/control-plane/") || strings.HasPrefix(config.Path, "igconfig/apiserver/")
 }
 
 func (c nodeupBootSettings) hasVolatileFiles() bool {

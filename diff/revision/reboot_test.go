@@ -1,6 +1,7 @@
 package revision_test
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -18,6 +19,8 @@ func TestFindRebootLoss(t *testing.T) {
 	for name, tc := range map[string]struct {
 		config string
 		image  string
+		// role is the folder of the configuration.
+		role string
 		// want is a part of the loss, or empty if there is none.
 		want string
 	}{
@@ -102,15 +105,39 @@ func TestFindRebootLoss(t *testing.T) {
 			config: cilium,
 			image:  debian,
 		},
+		"a control-plane node no longer renews its certificates": {
+			config: cilium,
+			role:   "control-plane",
+			want:   "certificates",
+		},
+		"nor does an API server": {
+			config: cilium,
+			role:   "apiserver",
+			want:   "certificates",
+		},
+		"an image of the user's own may need nodeup": {
+			config: cilium,
+			image:  "123456789012/ubuntu-noble-hardened",
+			want:   "image",
+		},
+		"so may one of which only the ID is known": {
+			config: cilium,
+			image:  "ami-0123456789abcdef0",
+			want:   "image",
+		},
+		"Canonical's parameter names a known image": {
+			config: cilium,
+			image:  "ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id",
+		},
 		"a configuration in an unknown format may lose anything": {
 			config: cilium + "Hooks: 1\n",
 			want:   "whatever",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			files := []topology.BootFile{{Path: "igconfig/node/nodes/nodeupconfig.yaml", Content: tc.config}}
+			files := []topology.BootFile{{Path: "igconfig/" + cmp.Or(tc.role, "node") + "/a/nodeupconfig.yaml", Content: tc.config}}
 
-			got := revision.FindRebootLoss(topology.LaunchTemplate{Image: tc.image}, files)
+			got := revision.FindRebootLoss(topology.LaunchTemplate{Image: cmp.Or(tc.image, "ubuntu/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001")}, files)
 
 			if tc.want == "" && got != "" {
 				t.Errorf("findRebootLoss() = %q, want no loss", got)

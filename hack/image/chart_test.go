@@ -58,7 +58,7 @@ func renderPodSpec(t *testing.T, flags ...string) podSpec {
 		t.Fatal("this test needs Helm; run: make bin/helm/helm")
 	}
 	home := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), helm, "template", "ops", "../../charts/quorate", "--set", "repository.url=https://git.example.com/acme/clusters.git")
+	cmd := exec.CommandContext(t.Context(), helm, "template", "ops", "../../charts/quorate", "--set", "repository.url=https://git.example.com/acme/clusters.git,stateStore=s3://state.example.com")
 	cmd.Args = append(cmd.Args, flags...)
 	cmd.Env = append(os.Environ(), "HOME="+home, "HELM_CACHE_HOME="+home, "HELM_CONFIG_HOME="+home, "HELM_DATA_HOME="+home)
 	text, err := cmd.Output()

@@ -344,7 +344,7 @@ var (
 		actor:       Author,
 		text:        "pods on old instances and pods on new ones cannot reach each other until every instance is replaced; {do}",
 		remedy:      "go back to {old}, or set quorate.dev/confirm: {confirm}",
-		explanation: "Pods that use different network plugins cannot reach each other.",
+		explanation: "Nodes with different network plugins, or with different tunnels, routes or encryption, drop each other's packets.",
 	})
 
 	EncryptionKeyWouldBeLost = CodeRiskUnconfirmed.define("EncryptionKeyWouldBeLost", message{
@@ -594,7 +594,7 @@ var (
 	NetworkIsCut = CodeChangeExplained.define("NetworkIsCut", message{
 		actor:       Service,
 		text:        "pods on old instances and pods on new ones cannot reach each other until every instance is replaced",
-		explanation: "The network plugin is changing. The author has confirmed this change.",
+		explanation: "The pod network is changing. The author has confirmed this change.",
 	})
 
 	NoLongerWanted = CodeChangeExplained.define("NoLongerWanted", message{

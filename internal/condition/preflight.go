@@ -200,7 +200,7 @@ var (
 
 // The code QuotaExceeded, and its message.
 var (
-	CodeQuotaExceeded = defineCode("QuotaExceeded", "The change would exceed a service quota. Have AWS raise it.")
+	CodeQuotaExceeded = defineCode("QuotaExceeded", "The change would exceed a quota or a limit of AWS. Ask for less, or have AWS raise it.")
 
 	QuotaExceeded = CodeQuotaExceeded.define("QuotaExceeded", message{
 		actor: Operator,
@@ -208,6 +208,13 @@ var (
 			"{more} more; {do}",
 		remedy:      "ask AWS to raise the quota {quota} of {service}, or remove some",
 		explanation: "The plan would exceed an AWS service quota and fail partway through.",
+	})
+
+	LimitExceeded = CodeQuotaExceeded.define("LimitExceeded", message{
+		actor:       Author,
+		text:        "it would have {count} {what}, and AWS allows {limit}; {do}",
+		remedy:      "{how}",
+		explanation: "AWS would reject the request for this resource, after the plan has changed others.",
 	})
 )
 

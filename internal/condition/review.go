@@ -23,6 +23,19 @@ var (
 	})
 )
 
+// The code SandboxMissing, and its message.
+var (
+	CodeSandboxMissing = defineCode("SandboxMissing",
+		"The host cannot confine kops, so no pull request is planned. Move the service, or accept the risk.")
+
+	SandboxMissing = CodeSandboxMissing.define("SandboxMissing", message{
+		actor:       Operator,
+		text:        "pull requests are not planned, because the sandbox for kops is not enforced: {why}; {do}",
+		remedy:      "use a host with Landlock, or set --plan-without-sandbox",
+		explanation: "Without the sandbox, any author of a pull request could make kops read the service's files.",
+	})
+)
+
 // The code MergeConflict, and its messages.
 var (
 	CodeMergeConflict = defineCode("MergeConflict", "The pull request cannot be merged. Merge or rebase its base branch.")

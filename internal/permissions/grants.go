@@ -15,13 +15,15 @@ type grant struct {
 	resources func(Scope) []string
 	// conditions returns the statement's conditions. It may be nil.
 	conditions func(Scope) Conditions
+	// denies is set for a statement that takes the actions away.
+	denies bool
 }
 
 // empoweringActions decide what a role may do, and who may assume it.
 const empoweringActions = "iam:AttachRolePolicy iam:CreateRole iam:PutRolePermissionsBoundary iam:PutRolePolicy iam:UpdateAssumeRolePolicy"
 
 // planGrants are the permissions needed to plan. None of them allows a change, or reading a private key, a secret or a backup.
-// The one exception is the copy of Cilium's IPsec keys that kops puts into an addon.
+// [Plan] adds secretAddonsDenial.
 var planGrants = []grant{
 	{
 		sid:        "Observe",
@@ -47,8 +49,8 @@ var planGrants = []grant{
 	{
 		sid: "ReadGlobal",
 		actions: `
-		iam:GetInstanceProfile iam:GetOpenIDConnectProvider iam:GetRole iam:GetRolePolicy iam:ListAttachedRolePolicies
-		iam:ListOpenIDConnectProviders iam:ListRolePolicies iam:ListRoles iam:SimulatePrincipalPolicy
+		iam:GetAccountSummary iam:GetInstanceProfile iam:GetOpenIDConnectProvider iam:GetRole iam:GetRolePolicy
+		iam:ListAttachedRolePolicies iam:ListOpenIDConnectProviders iam:ListRolePolicies iam:ListRoles iam:SimulatePrincipalPolicy
 		route53:GetHostedZone route53:ListHostedZonesByName route53:ListResourceRecordSets`,
 	},
 	{sid: "FindImages", actions: "ssm:GetParameter", resources: serviceARNs("ssm", Cluster.imageParameters)},
@@ -101,6 +103,21 @@ var planGrants = []grant{
 		sid:       "ReadElsewhere",
 		actions:   "s3:GetObject",
 		resources: serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("etcd-cluster-*") }),
+	},
+}
+
+// secretAddonsDenial holds whatever the manifests say today: a commit can turn IPsec on long after the policy was printed, and kops
+// copies the keys as soon as the secret exists.
+var secretAddonsDenial = grant{
+	sid:     "HideSecretsInAddons",
+	denies:  true,
+	actions: "s3:GetObject",
+	resources: func(s Scope) []string {
+		var patterns []string
+		for _, folder := range topology.SecretAddonFolders {
+			patterns = append(patterns, folder+"*")
+		}
+		return stateStoreARNs(patterns, nil)(s)
 	},
 }
 

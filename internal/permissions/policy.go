@@ -25,7 +25,7 @@ func newDocument(statements ...Statement) Document {
 	return Document{Version: policyVersion, Statement: statements}
 }
 
-// A Statement allows actions on resources, under conditions.
+// A Statement allows or denies actions on resources, under conditions.
 type Statement struct {
 	Sid       string
 	Effect    string
@@ -48,10 +48,12 @@ func (l List) MarshalJSON() ([]byte, error) {
 	return json.Marshal([]string(l))
 }
 
-// Plan returns the policies that a role needs to observe and plan. They allow no change.
-func Plan(s Scope) ([]Document, error) { return packDocuments(s, planGrants) }
+// Plan returns the policies that a role needs to observe and plan. They allow no change, and no read of a secret.
+func Plan(s Scope) ([]Document, error) {
+	return packDocuments(s, slices.Concat(planGrants, []grant{secretAddonsDenial}))
+}
 
-// Apply returns the policies that a role needs to apply plans. The list starts with the policies of [Plan].
+// Apply returns the policies that a role needs to apply plans. The list starts with what [Plan] allows.
 func Apply(s Scope) ([]Document, error) {
 	plan, err := packDocuments(s, planGrants)
 	if err != nil {
@@ -151,6 +153,9 @@ func (g grant) toStatement(s Scope) (Statement, bool) {
 		Effect:   "Allow",
 		Action:   slices.DeleteFunc(strings.Fields(g.actions), s.isExcludedByLifecycle),
 		Resource: []string{"*"},
+	}
+	if g.denies {
+		statement.Effect = "Deny"
 	}
 	if g.resources != nil {
 		statement.Resource = g.resources(s)

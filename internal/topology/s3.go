@@ -118,6 +118,58 @@ const (
 	OutdatedIPsecKeys = "stringData:\n  keys: older-than-the-secret\n"
 )
 
+// SecretAddonFolders are the folders of the addons into which kops copies a secret. Weave's stays in the store of a cluster that
+// once used it.
+var SecretAddonFolders = []string{
+	CiliumFolder,
+	"addons/networking.weave/",
+	"addons/spotinst-kubernetes-cluster-controller.addons.k8s.io/",
+}
+
+// MayHoldSecret reports whether a state store file is in one of [SecretAddonFolders], which the role that plans may not read.
+func MayHoldSecret(path string) bool {
+	return slices.ContainsFunc(SecretAddonFolders, func(folder string) bool { return strings.HasPrefix(path, folder) })
+}
+
+// An AddonCopy is one stored version of Cilium's addon, as the role that plans may know it. It is stored as JSON.
+type AddonCopy struct {
+	// Manifest has [NoIPsecKeys] in place of any keys.
+	Manifest string `json:"manifest"`
+	// Hash is the SHA-256 of the addon with its keys, by which the bootstrap channel lists it.
+	Hash string `json:"hash"`
+}
+
+// AddonCopyName returns the name, among a cluster's documents, of the copy of the addon that has this ETag.
+func AddonCopyName(etag string) string { return "pki/cilium-addon-" + etag + ".json" }
+
+// NewAddonCopy returns the copy of Cilium's stored addon.
+func NewAddonCopy(addon string) AddonCopy {
+	const separator = "\n---\n"
+
+	documents := strings.Split(addon, separator)
+	for i, document := range documents {
+		if strings.Contains(document, "\nkind: Secret\n") {
+			documents[i] = withoutSecretData(document)
+		}
+	}
+	return AddonCopy{Manifest: strings.Join(documents, separator), Hash: fmt.Sprintf("%x", sha256.Sum256([]byte(addon)))}
+}
+
+// withoutSecretData keeps only the fields that name a Secret. kops pastes the secret's text into it, so any other may have a key.
+func withoutSecretData(secret string) string {
+	var kept strings.Builder
+	isPublic := true
+	for line := range strings.Lines(secret) {
+		if field, _, isField := strings.Cut(line, ":"); isField && !strings.HasPrefix(line, " ") {
+			isPublic = slices.Contains([]string{"apiVersion", "kind", "metadata"}, field)
+		}
+		if isPublic {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String() + NoIPsecKeys
+}
+
 var ipsecKeys = regexp.MustCompile(`(?m)^stringData:.*\n(?:\n* .*\n)*`)
 
 // WithIPsecKeys returns the text of a state store file as it would be if the Cilium addon had the given keys, which have the

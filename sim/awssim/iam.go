@@ -12,6 +12,8 @@ import (
 
 // iamOperations are the simulated IAM operations, grouped by resource kind.
 var iamOperations = map[string]operation{
+	"GetAccountSummary": reads((*world).getAccountSummary),
+
 	"CreateRole":                    mutates((*world).createRole),
 	"GetRole":                       reads((*world).getRole),
 	"ListRoles":                     reads((*world).listRoles),

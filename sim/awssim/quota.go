@@ -25,6 +25,11 @@ var defaultQuotas = map[quotaName]quota{
 	addressQuota:          {"EC2-VPC Elastic IPs", 5},
 	loadBalancerQuota:     {"Network Load Balancers per Region", 50},
 	scalingGroupsQuota:    {"Auto Scaling groups per region", 500},
+	{"vpc", "L-0EA8095F"}: {"Inbound or outbound rules per security group", 60},
+	{"vpc", "L-2AFB9258"}: {"Security groups per network interface", 5},
+	{"vpc", "L-407747CB"}: {"Subnets per VPC", 200},
+	{"vpc", "L-83CA0A9D"}: {"IPv4 CIDR blocks per VPC", 5},
+	{"vpc", "L-93826ACB"}: {"Routes per route table", 500},
 	{"ec2", "L-1216C47A"}: {"Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances", 1152},
 	{"ec2", "L-34B43A08"}: {"All Standard (A, C, D, H, I, M, R, T, Z) Spot Instance Requests", 1152},
 	{"ec2", "L-DB2E81BA"}: {"Running On-Demand G and VT instances", 64},
@@ -123,4 +128,22 @@ const maxLaunchConfigurations = 200
 
 func (w *world) describeScalingLimits(none) (scalingLimitsOutput, error) {
 	return scalingLimitsOutput{MaxGroups: w.limit(scalingGroupsQuota), MaxConfigurations: maxLaunchConfigurations, Groups: len(w.ScalingGroups)}, nil
+}
+
+type accountSummaryOutput struct {
+	Entries []summaryEntry `xml:"SummaryMap>entry"`
+}
+
+type summaryEntry struct {
+	Key   string `xml:"key"`
+	Value int    `xml:"value"`
+}
+
+// getAccountSummary returns only IAM's quotas for one role.
+func (w *world) getAccountSummary(none) (accountSummaryOutput, error) {
+	return accountSummaryOutput{Entries: []summaryEntry{
+		{"AssumeRolePolicySizeQuota", maxTrustPolicy},
+		{"AttachedPoliciesPerRoleQuota", maxAttachedPolicies},
+		{"RolePolicySizeQuota", maxInlinePolicies},
+	}}, nil
 }

@@ -52,7 +52,7 @@ func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 
 func checkSandbox(context.Context) []findings.Finding {
 	if err := sandbox.Check(); err != nil {
-		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(),
+		return newFinding(findings.Warning, "kops runs unconfined, so the service plans no pull request by default: "+err.Error(),
 			"use Linux 5.13 or later with Landlock, and a seccomp profile that allows it, as RuntimeDefault does")
 	}
 	return okFinding("the kernel confines kops")

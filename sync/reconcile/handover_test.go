@@ -51,6 +51,7 @@ func (n *scenario) observedID(kind topology.Kind, prefix string) string {
 	return n.last.Planned.State.Bindings[topology.Ref{Kind: kind, Name: prefix + "." + clusterName}]
 }
 
+// wantEgress checks the number of NAT gateways, and that the one Elastic IP stays in any case.
 func (n *scenario) wantEgress(count int) {
 	n.Helper()
 
@@ -58,8 +59,8 @@ func (n *scenario) wantEgress(count int) {
 	if got := len(topology.Of[topology.NATGateway](have)); got != count {
 		n.Errorf("%s: there are %d NAT gateways, want %d", n.message, got, count)
 	}
-	if got := len(topology.Of[topology.ElasticIP](have)); got != count {
-		n.Errorf("%s: there are %d Elastic IPs, want %d", n.message, got, count)
+	if got := len(topology.Of[topology.ElasticIP](have)); got != 1 {
+		n.Errorf("%s: there are %d Elastic IPs, want 1", n.message, got)
 	}
 }
 
@@ -87,12 +88,20 @@ func TestAnUnusedNATGatewayIsDeletedWithItsPrivateSubnet(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, withPrivateSubnet(""))
+		address := n.observedID(topology.KindElasticIP, "us-east-1a")
 
 		n.applyManifest(withUtilitySubnet, "the subnet is removed")
 
 		n.wantEgress(0)
-		if kept := n.last.Planned.Plan.Kept; len(kept) > 0 {
-			t.Errorf("the plan keeps %+v, want nothing", kept)
+		if kept := n.last.Planned.Plan.Kept; len(kept) != 1 || !strings.Contains(kept[0].Command, "release-address --allocation-id "+address) {
+			t.Errorf("the plan keeps %+v, want only the address %s", kept, address)
+		}
+
+		n.applyManifest(withPrivateSubnet(""), "the removal is reverted")
+
+		n.wantEgress(1)
+		if got := n.observedID(topology.KindElasticIP, "us-east-1a"); got != address {
+			t.Errorf("the gateway has the address %s, want %s again", got, address)
 		}
 	})
 }

@@ -59,6 +59,10 @@ type serviceProcess struct {
 	drainsOnly bool
 	// planOnly is quorate run --plan-only.
 	planOnly bool
+	// backupsFail keeps [serviceProcess.backUpEtcd] from storing any backup.
+	backupsFail bool
+	// mayUpgrade is set once a manifest has had another version of Kubernetes than the example's.
+	mayUpgrade bool
 	// latency is added to every request.
 	latency time.Duration
 	// kops, if set, replaces the default, which renders no boot files; see plainKops.
@@ -289,6 +293,7 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 		proc.repository = newRepository(t)
 	}
 	proc.repository.commit(t, next)
+	proc.backUpEtcd(t, next.manifest)
 	proc.pauseReads.Store(0)
 	proc.reconciling.Store(true)
 	defer proc.reconciling.Store(false)
@@ -298,6 +303,28 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 		proc.service.beginReconcile(t, proc.repository.head)
 	}
 	return proc.service.awaitResult(t)
+}
+
+// backUpEtcd stores an hourly backup, without which no upgrade begins. Scenarios that keep the example's version get none, so
+// that their buckets have only what Quorate has written.
+func (proc *serviceProcess) backUpEtcd(t testing.TB, manifest string) {
+	t.Helper()
+	proc.mayUpgrade = proc.mayUpgrade || !strings.Contains(manifest, "1.34.2")
+	if proc.backupsFail || !proc.mayUpgrade {
+		return
+	}
+
+	region := proc.region
+	if proc.buckets != nil {
+		region = proc.buckets
+	}
+	backup := time.Now().UTC().Truncate(time.Hour).Format(time.RFC3339) + "-000001"
+	for _, etcd := range []string{"main", "events"} {
+		url := "s3://" + stateBucket + "/" + clusterName + "/backups/etcd/" + etcd + "/" + backup + "/_etcd_backup.meta"
+		if err := region.WriteObject(url, []byte("{}")); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // withCloudOnly returns the manifest as it is committed for a service without access to Kubernetes.

@@ -39,6 +39,11 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 
+	// Without the copy, plans of the read-only role are only too cautious, so that stops nothing.
+	if err := run.planner.Store.PublishAddons(ctx, planned.Cluster); err != nil {
+		run.cfg.Log.Warn("cannot store the copy of Cilium's addon", "cluster", run.Cluster.Name, "error", err)
+	}
+
 	if result.hasStartRecord() {
 		if err := run.Source.RecordStart(ctx, result, run.Commit); err != nil {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)

@@ -127,6 +127,27 @@ func checkVersionSkew(t *testing.T, instances []topology.Instance, last map[stri
 	}
 }
 
+func TestAnUpgradeWaitsForABackup(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.process.usePlainKops(t, "us-east-1")
+		n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
+
+		n.process.backupsFail = true
+		n.commitManifest(withKubernetesVersion("v1.35.5"), "upgrade")
+		n.reconcile()
+		if reason := n.last.Status.SyncReason().String(); !strings.Contains(reason, "no backup") {
+			t.Fatalf("reason = %q, want the missing backup", reason)
+		}
+
+		n.process.backupsFail = false
+		n.until("a node has the new version", time.Hour, func() bool {
+			return strings.Contains(describeVersions(n.last.Planned.State.Instances), "1.35.5")
+		})
+	})
+}
+
 func TestAnUpgradeCanBeRevertedUntilItHasLaunchedAControlPlaneNode(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

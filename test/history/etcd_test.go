@@ -34,6 +34,8 @@ type etcdCluster struct {
 	// used has every volume that has ever had data. etcd-manager adds no member on such a volume.
 	used   []string
 	leader string
+
+	backedUpAt time.Time
 }
 
 func (e *etcdCluster) backupStore(c *cluster) string {
@@ -91,6 +93,7 @@ func (e *etcdCluster) manage(c *cluster) {
 	switch {
 	case e.hasQuorum(c):
 		e.replaceEmptyMembers(c, managers)
+		e.backUpHourly(c)
 	case len(managers) < majority:
 		return
 	case e.id == 0, e.takeRestoreCommand(c):
@@ -100,6 +103,17 @@ func (e *etcdCluster) manage(c *cluster) {
 	if running := e.running(c); len(running) >= majority && !slices.Contains(running, e.leader) {
 		e.leader = running[0]
 	}
+}
+
+// backUpHourly stores as much of a backup as a listing shows. Without one, no upgrade would begin.
+func (e *etcdCluster) backUpHourly(c *cluster) {
+	if time.Since(e.backedUpAt) < time.Hour {
+		return
+	}
+
+	e.backedUpAt = time.Now()
+	backup := e.backedUpAt.UTC().Format(time.RFC3339) + "-000000"
+	c.must(c.region.WriteObject(e.backupStore(c)+"/"+backup+"/_etcd_backup.meta", []byte("{}")))
 }
 
 func (e *etcdCluster) replaceEmptyMembers(c *cluster, managers []*instance) {

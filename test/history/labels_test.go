@@ -120,8 +120,15 @@ func editTagsOf(edit func(*userKeys)) func(*cluster, string) {
 	return editScalingGroups(func(g *groupSpec) { edit(&g.Tags) })
 }
 
+// editLabelsOf leaves out the control plane, which rolls for a label as for any other setting of its nodes.
 func editLabelsOf(edit func(*userKeys)) func(*cluster, string) {
-	return editScalingGroups(func(g *groupSpec) { edit(&g.Labels) })
+	play := editScalingGroups(func(g *groupSpec) { edit(&g.Labels) })
+	return func(c *cluster, target string) {
+		if target == "all" || strings.HasPrefix(target, "cp") {
+			target = "workers"
+		}
+		play(c, target)
+	}
 }
 
 // editScalingGroups is [editGroups] without the group of Karpenter, whose model has no tags and labels.
@@ -322,11 +329,9 @@ func (c *cluster) isWatchedForLabels(i *instance) bool {
 	return !i.isOutdated() && c.operator.template(c.operator.head().spec, i.group.name) == i.Template
 }
 
-// spreadsBadLabel treats the control plane as one group.
 func spreadsBadLabel(c *cluster, retagged *instance) string {
 	first := find(c.instances, func(i *instance) bool {
-		isPeer := i.group == retagged.group || (i.isControlPlane() && retagged.isControlPlane())
-		return isPeer && i != retagged && i.gotBadLabel() && i.isReady() && c.isWatchedForLabels(i)
+		return i.group == retagged.group && i != retagged && i.gotBadLabel() && i.isReady() && c.isWatchedForLabels(i)
 	})
 	if first == nil || !retagged.gotBadLabel() || !retagged.isReady() {
 		return ""

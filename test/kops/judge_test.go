@@ -131,5 +131,6 @@ func planCluster(ctx context.Context, kops bootfiles.TopologyBuilder, c desired.
 	if err != nil {
 		return planning.Planned{}, err
 	}
+	planner.Backups = nil // these instances run no etcd
 	return planner.Plan(ctx, c)
 }

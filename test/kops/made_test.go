@@ -79,6 +79,7 @@ func newReconcileFunc(t *testing.T, w *kopstest.World, manifest string) (step fu
 		t.Helper()
 		session := must(service.OpenSession(t.Context(), clusters[0])).of(t)
 		defer session.Close(t.Context())
+		defer lendBackups(t, w, clusters[0])()
 		result := session.Reconcile(t.Context(), clusters[0], "c0ffee", reconcile.Operator{})
 		if result.Err != nil {
 			t.Fatal(result.Err)
@@ -217,4 +218,25 @@ func TestKopsDeletesClusterAfterInterruptedCreation(t *testing.T) {
 		}
 	}
 	w.Run(t, "delete", "cluster", "--name="+name, "--yes")
+}
+
+// lendBackups lets an upgrade begin, although these instances run no etcd. The backups must be removed before the store is compared
+// with that of kops.
+func lendBackups(t *testing.T, w *kopstest.World, cluster desired.Cluster) (remove func()) {
+	var urls []string
+	for _, store := range cluster.Settings().BackupStores {
+		url := store + "/2100-01-01T00:00:00Z-000001/_etcd_backup.meta"
+		if err := w.Region.WriteObject(url, []byte("{}")); err != nil {
+			t.Fatal(err)
+		}
+		urls = append(urls, url)
+	}
+
+	return func() {
+		for _, url := range urls {
+			if err := w.Region.RemoveObject(url); err != nil {
+				t.Error(err)
+			}
+		}
+	}
 }

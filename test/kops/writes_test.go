@@ -426,6 +426,7 @@ func (s stage) newOperator(t *testing.T, w *kopstest.World, confirmation string)
 	return func() reconcile.Result {
 		session := must(service.OpenSession(t.Context(), cluster)).of(t)
 		defer session.Close(t.Context())
+		defer lendBackups(t, w, cluster)()
 		result := session.Reconcile(t.Context(), cluster, "c0ffee", reconcile.Operator{})
 		if result.Err != nil {
 			t.Fatal(result.Err)

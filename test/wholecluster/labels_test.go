@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// testLabels adds, changes and removes a tag and a label of every group.
+// testLabels adds, changes and removes a tag of every group, and a label of the workers.
 func (c *cluster) testLabels(t *testing.T) {
 	const listPods = "kubectl get pods -A -o 'jsonpath={.items[*].metadata.uid}'"
 	nodes := c.nodes(t, "")
@@ -55,7 +55,7 @@ func (c *cluster) checkTeam(t *testing.T, team string, nodes int) {
 	}
 }
 
-// checkTeamLabel checks the label of every node, after kops-controller has had a reason to restore an old one.
+// checkTeamLabel checks the label of every worker, after kops-controller has had a reason to restore an old one.
 func (c *cluster) checkTeamLabel(t *testing.T, want string) {
 	t.Helper()
 
@@ -64,7 +64,7 @@ func (c *cluster) checkTeamLabel(t *testing.T, want string) {
 	c.run(t, `kubectl wait nodes -l kops.k8s.io/test --timeout 2m --for 'jsonpath={.metadata.labels.node-role\.kubernetes\.io/node}'`)
 
 	var nodes corev1.NodeList
-	must(t, json.Unmarshal([]byte(c.run(t, "kubectl get nodes -o json")), &nodes))
+	must(t, json.Unmarshal([]byte(c.run(t, "kubectl get nodes -l node-role.kubernetes.io/node -o json")), &nodes))
 	for _, node := range nodes.Items {
 		if got := node.Labels["example.com/team"]; got != want {
 			t.Errorf("node %s has the team %q; want %q", node.Name, got, want)

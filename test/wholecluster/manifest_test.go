@@ -26,7 +26,7 @@ type clusterSpec struct {
 	WorkerImage       string
 	// FeatureGate is enabled in kube-controller-manager, unless it is empty.
 	FeatureGate string
-	// Team is a tag of the cluster and a label of all nodes, unless it is empty.
+	// Team is a tag of the cluster and a label of all workers, unless it is empty.
 	Team string
 	// Hooked adds a group of one worker, with a hook that only nodeup starts. HoldHooked keeps its node from being replaced.
 	Hooked, HoldHooked bool

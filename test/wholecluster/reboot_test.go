@@ -38,10 +38,7 @@ func (c *cluster) testReboot(t *testing.T) {
 	hooked := c.findMember("hooked")
 
 	c.rebootReady(t, worker)
-	wantUnits := map[string][]string{
-		worker:       c.rebootNotReady(t, worker, nodeupFinished),
-		controlPlane: c.rebootNotReady(t, controlPlane, nodeupFinished),
-	}
+	wantUnits := c.rebootNotReady(t, worker, nodeupFinished)
 	if units := c.rebootNotReady(t, hooked, nodeupFinished); !slices.Contains(units, "plain-hook.service") {
 		t.Errorf("the hook of an unchanged node has not run after a reboot; the active units are %v", units)
 	}
@@ -53,11 +50,10 @@ func (c *cluster) testReboot(t *testing.T) {
 	c.commit(t, c.spec, "Add a label")
 	c.awaitStatus(t, `^success: `)
 
-	for id, want := range wantUnits {
-		if diff := cmp.Diff(want, c.rebootNotReady(t, id, nodeupMismatched)); diff != "" {
-			t.Errorf("%s has other active units after a reboot (-unchanged +relabeled):\n%s", id, diff)
-		}
+	if diff := cmp.Diff(wantUnits, c.rebootNotReady(t, worker, nodeupMismatched)); diff != "" {
+		t.Errorf("%s has other active units after a reboot (-unchanged +relabeled):\n%s", worker, diff)
 	}
+	c.rebootNotReady(t, controlPlane, nodeupFinished) // the cluster's new tag is not in its configuration
 	if units := c.rebootNotReady(t, hooked, nodeupMismatched); slices.Contains(units, "plain-hook.service") {
 		t.Error("the hook has run without nodeup, so its group need not roll")
 	}

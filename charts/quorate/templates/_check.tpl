@@ -14,4 +14,5 @@
 {{- if regexMatch "^(state|tmp|sign-in|notifications|credentials|web-identity|aws)$" .name }}{{ fail (printf "extraVolumes: the chart uses the name %s for its own volume; choose another" .name) }}{{ end }}
 {{- end }}
 {{- if and .Values.webhook.ingress.enabled (not .Values.webhook.enabled) }}{{ fail "webhook.ingress needs webhook.enabled" }}{{ end }}
+{{- if not (or .Values.stateStore .Values.planOnly) }}{{ fail "set stateStore, such as s3://state.example.com: without it, a new pod repairs no node while Git is down" }}{{ end }}
 {{- end }}

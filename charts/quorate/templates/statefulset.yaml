@@ -53,6 +53,9 @@ spec:
             {{- if .Values.planOnly }}
             - --plan-only
             {{- end }}
+            {{- if .Values.planWithoutSandbox }}
+            - --plan-without-sandbox
+            {{- end }}
             - {{ printf "--log-level=%s" .Values.log.level | quote }}
             - {{ printf "--listen=:%d" (int .Values.web.port) | quote }}
             {{- with .Values.web.publicURL }}

@@ -74,6 +74,14 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if state, err = f.observeStore(ctx, c, state, slices.Concat(req.unpublished, result.MissingSecrets)); err != nil {
 		return desired.Cluster{}, actual.State{}, err
 	}
+	if state.Facts.CiliumAddonUnread {
+		c.Warnings = append(c.Warnings, "this role may not read Cilium's addon, which can have IPsec keys, so the plan assumes that it changes; "+
+			"the role that applies stores a copy without the keys at its next reconcile")
+	}
+	if c.UnpublishedAddons, err = f.listUnpublishedAddons(ctx, c); err != nil {
+		return desired.Cluster{}, actual.State{}, fmt.Errorf("check the copy of Cilium's addon: %w", err)
+	}
+
 	if c.Topology, state.Topology, err = adjustToStore(c, state, karpenterFiles(result)); err != nil {
 		return desired.Cluster{}, actual.State{}, err
 	}

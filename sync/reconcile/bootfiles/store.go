@@ -50,7 +50,7 @@ func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *
 		req.Store[o.Key] = string(texts[i])
 	}
 
-	if req.imageFiles, err = discovery.ReadImageFiles(ctx, store, objects); err != nil {
+	if req.imageFiles, err = discovery.ReadImageFiles(ctx, f.Stores, c.ConfigBase, objects); err != nil {
 		return err
 	}
 
@@ -59,7 +59,7 @@ func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *
 	return err
 }
 
-// findReplacedAddons returns [desired.Cluster.ReplacedAddons], without Cilium's IPsec keys.
+// findReplacedAddons returns [desired.Cluster.ReplacedAddons].
 func findReplacedAddons(stored []topology.BootFile, rendered map[string]string) map[string]string {
 	channel := slices.IndexFunc(stored, func(file topology.BootFile) bool { return file.Path == topology.BootstrapChannel })
 	if channel < 0 {
@@ -78,9 +78,6 @@ func findReplacedAddons(stored []topology.BootFile, rendered map[string]string) 
 			continue
 		}
 
-		if strings.HasPrefix(file.Path, topology.CiliumFolder) {
-			file.Content = topology.WithIPsecKeys(file.Content, file.Content, topology.NoIPsecKeys)
-		}
 		if file.Content != rendered[file.Path] {
 			replaced[file.Path] = file.Content
 		}
@@ -189,6 +186,40 @@ func (f TopologyBuilder) addPublic(
 		}
 	}
 	return unpublished, nil
+}
+
+// listUnpublishedAddons returns [desired.Cluster.UnpublishedAddons]. It repeats only requests that the context has cached.
+func (f TopologyBuilder) listUnpublishedAddons(ctx context.Context, c desired.Cluster) (map[string]topology.AddonCopy, error) {
+	store, err := f.Stores.Open(ctx, c.ConfigBase)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := store.Objects(ctx, topology.CiliumFolder, "")
+	if err != nil {
+		return nil, err
+	}
+	_, published, err := f.listPublished(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+
+	copies := map[string]topology.AddonCopy{}
+	for _, object := range stored {
+		name := topology.AddonCopyName(object.Digest)
+		_, isWanted := c.Topology.Get(topology.StoreFile{Path: object.Key}.Ref())
+		if !isWanted || slices.ContainsFunc(published, func(part kopsstore.Object) bool { return strings.HasSuffix(part.Key, name) }) {
+			continue
+		}
+
+		addon, err := discovery.ReadSecretAddon(ctx, f.Stores, c.ConfigBase, object)
+		if err != nil {
+			return nil, err
+		}
+		if !addon.Denied {
+			copies[name] = addon.AddonCopy
+		}
+	}
+	return copies, nil
 }
 
 // listChangedSecrets returns those of the secrets at the used paths that exist, and whose public part must be published.

@@ -40,7 +40,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft) error {
 		return nil
 	}
 
-	target, err := p.resolveSettledTarget(ctx, cluster, planned.State, planned.Accepted.UpgradeSteps)
+	target, err := p.resolveRevokingTarget(ctx, cluster, planned.State, planned.Accepted)
 	if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
 		planned.Plan = refusedPlan(cluster, refusal)
 		return nil
@@ -85,6 +85,23 @@ type planTarget struct {
 	versions map[int]string
 	// minorUpgrade is set if an API server runs an older minor version than the manifests ask for.
 	minorUpgrade bool
+}
+
+// resolveRevokingTarget is [Planner.resolveSettledTarget], but renders again if kops would go on installing an object that gives
+// access, because the commit has removed all objects.
+func (p Planner) resolveRevokingTarget(
+	ctx context.Context, manifests desired.Cluster, observed actual.State, accepted desired.Settings,
+) (planTarget, error) {
+	target, err := p.resolveSettledTarget(ctx, manifests, observed, accepted.UpgradeSteps)
+	if err != nil {
+		return planTarget{}, err
+	}
+
+	objects := prune.ListObjectsToRewrite(target.Cluster.Topology, accepted.Inventory, target.Cluster.StoredManifests)
+	if len(objects) == 0 {
+		return target, nil
+	}
+	return p.resolveSettledTarget(ctx, manifests.WithKeptObjects(objects), observed, accepted.UpgradeSteps)
 }
 
 // resolveSettledTarget is [Planner.resolveTarget], but reads the state store again before it believes that Cilium's update replaces
@@ -140,22 +157,31 @@ func (p Planner) resolveTarget(
 	if want, have := target.Cluster.Topology, target.state.Topology; addons.ChangesCiliumEntry(want, have) {
 		target.Cluster.Topology = addons.SpareNodes(want, have, p.readInstalledCilium(ctx, target.state))
 	}
+	target.Cluster.Topology = prune.RevokeAccess(target.Cluster.Topology, target.state.Topology, prune.StoredAddons{
+		Replaced:  target.Cluster.ReplacedAddons,
+		Manifests: target.Cluster.StoredManifests,
+		Installed: func() map[string]string { return p.readInstalledAddons(ctx, target.state) },
+	})
 	return target, nil
 }
 
-// readInstalledCilium returns the hash of the Cilium addon that the control plane has applied, or "" if that is unknown.
-func (p Planner) readInstalledCilium(ctx context.Context, state actual.State) string {
+// readInstalledAddons returns the hash of each addon that the control plane has applied, or none if that is unknown.
+func (p Planner) readInstalledAddons(ctx context.Context, state actual.State) map[string]string {
 	if p.Kubernetes == nil || len(state.Instances) == 0 {
-		return ""
+		return nil
 	}
 
 	installed, _, err := p.Kubernetes.InstalledAddons(ctx)
 	if err != nil {
-		return ""
+		return nil
 	}
+	return installed
+}
 
+// readInstalledCilium returns the hash of the Cilium addon that the control plane has applied, or "" if that is unknown.
+func (p Planner) readInstalledCilium(ctx context.Context, state actual.State) string {
 	// The observed channel has the hash of the addon without its IPsec keys.
-	hash := installed[topology.CiliumAddon]
+	hash := p.readInstalledAddons(ctx, state)[topology.CiliumAddon]
 	if hash != "" && hash == state.Facts.IPsecAddonHash {
 		return addons.Hashes(state.Topology)[topology.CiliumAddon]
 	}
@@ -250,7 +276,9 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 
 	prune.AddRemovalCommands(&d.Plan, d.State.Topology, d.State.Bindings)
 	prune.ListKeptAddons(&d.Plan, d.Cluster.Topology, d.Cluster.ReplacedAddons)
-	prune.ListKeptOwnObjects(&d.Plan, d.Cluster.Topology, policy.Inventory, d.Cluster.StoredManifests)
+	if len(d.manifests.Addons()) == 0 {
+		prune.ListKeptOwnObjects(&d.Plan, policy.Inventory, d.Cluster.RenderedManifests)
+	}
 
 	d.refuseUnexpectedKops()
 	d.refuseUpgrade(policy.Blocked)

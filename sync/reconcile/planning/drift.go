@@ -85,7 +85,7 @@ func listRequestedResources(planned Planned) []topology.Ref {
 		replacesVolume := change.Member != nil && change.Has("id")
 		recovers := change.RestoresEtcd() || replacesVolume || rebuilds
 
-		if recovers || change.StopsSparingNodes() {
+		if recovers || change.RestoresChannel() {
 			refs = append(refs, change.Ref)
 		}
 	}

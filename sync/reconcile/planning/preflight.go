@@ -136,18 +136,17 @@ func toPreflightChanges(plan diff.Plan) []preflight.Change {
 	return changes
 }
 
-// checkBackups returns a finding for each missing, stale or corrupt etcd backup if the plan has an irreversible change. For any
-// other plan it makes no request. It never downloads a backup.
+// checkBackups returns a finding for each etcd backup that is missing, stale or corrupt, or whose verification has failed, if the
+// plan has an irreversible change. For any other plan it makes no request. It never downloads a backup.
 func (p Planner) checkBackups(ctx context.Context, manifests desired.Cluster, planned Planned) []preflight.Finding {
-	// Prefer the settings of the last manifests that were allowed to proceed. Otherwise a commit could skip the check by removing
-	// the annotation, or choose which backup stores are listed.
+	// Prefer the settings of the last manifests that were allowed to proceed. Otherwise a commit could hide a corrupt backup by
+	// removing quorate.dev/verify-backups, or choose which backup stores are listed.
 	settings := planned.Accepted
 	if settings.Name == "" {
 		settings = manifests.Settings()
 	}
 
-	isEnabled := settings.VerifyBackups != 0 || manifests.Policy.VerifyBackups != 0
-	if p.Backups == nil || !isEnabled || !needsBackup(manifests, planned) {
+	if p.Backups == nil || !needsBackup(manifests, planned) {
 		return nil
 	}
 
@@ -158,7 +157,7 @@ func (p Planner) checkBackups(ctx context.Context, manifests desired.Cluster, pl
 		reasons = append(reasons, condition.Of(condition.BackupsUnknown, "why", awscall.Explain(err)))
 	}
 	for _, status := range statuses {
-		if why := status.Problem(p.Now(), settings.Stopped); why.IsSet() && !why.Is(condition.BackupUnverified) {
+		if why := status.Problem(p.Now(), settings.Stopped); why.IsSet() {
 			reasons = append(reasons, why)
 		}
 	}
@@ -178,12 +177,12 @@ func (p Planner) checkBackups(ctx context.Context, manifests desired.Cluster, pl
 func needsBackup(manifests desired.Cluster, planned Planned) bool {
 	hasData := len(topology.EtcdVolumes(planned.State.Topology)) > 0
 	givesUpData := planned.Plan.IsTeardown() || manifests.Policy.Restoring
-	isAccepted := planned.Accepted.Digest == manifests.Digest
-	if !hasData || givesUpData || isAccepted {
+	if !hasData || givesUpData {
 		return false
 	}
 
-	isIrreversible := false
+	isAccepted := planned.Accepted.Digest == manifests.Digest
+	isDue := false
 	for _, change := range planned.Plan.Changes {
 		if !disruption.IsIrreversible(change) {
 			continue
@@ -191,9 +190,14 @@ func needsBackup(manifests desired.Cluster, planned Planned) bool {
 		if hasUpgradeStarted(change, planned.State) {
 			return false
 		}
-		isIrreversible = true
+
+		// Each minor version of accepted manifests is checked, because it may begin days after them. Nothing shows whether their
+		// upgrade of etcd has begun, and a refusal could stop it halfway.
+		if _, isGroup := change.Want.(topology.AutoScalingGroup); isGroup || !isAccepted {
+			isDue = true
+		}
 	}
-	return isIrreversible
+	return isDue
 }
 
 // hasUpgradeStarted reports whether any API server instance or group already has the minor version that the change asks for. This

@@ -72,19 +72,19 @@ func TestBackupsBlockOnlyAnIrreversibleChangeThatHasNotBegun(t *testing.T) {
 		"a recent backup": {func(s *fixture) { s.status.Backups = []etcdbackup.Backup{{Time: now}} }, ""},
 		"a failed verification": {func(s *fixture) {
 			s.status.Backups, s.status.Verifications = []etcdbackup.Backup{{Time: now}}, []backups.Verification{{Outcome: backups.Failed}}
-		}, ""},
-		"an unreadable store":             {func(s *fixture) { s.err = errors.New("denied") }, condition.BackupsUnknown},
-		"the commit removes the opt-in":   {func(s *fixture) { s.cluster.Policy.VerifyBackups = 0 }, condition.BackupMissing},
-		"a patch release":                 {func(s *fixture) { s.Plan.Changes[0].Want = group("a", "1.34.9") }, ""},
-		"these manifests were accepted":   {func(s *fixture) { s.Accepted.Digest = s.cluster.Digest }, ""},
-		"another group has been upgraded": {func(s *fixture) { s.State.Topology, _ = topology.New(volume, group("b", "1.35.0")) }, ""},
+		}, condition.BackupUnverified},
+		"an unreadable store":                {func(s *fixture) { s.err = errors.New("denied") }, condition.BackupsUnknown},
+		"the first of these manifests":       {func(s *fixture) { s.Accepted = desired.Settings{} }, condition.BackupMissing},
+		"a patch release":                    {func(s *fixture) { s.Plan.Changes[0].Want = group("a", "1.34.9") }, ""},
+		"a later step of accepted manifests": {func(s *fixture) { s.Accepted.Digest = s.cluster.Digest }, condition.BackupMissing},
+		"another group has been upgraded":    {func(s *fixture) { s.State.Topology, _ = topology.New(volume, group("b", "1.35.0")) }, ""},
 		"an instance runs the new version": {func(s *fixture) {
 			s.State.Instances = []topology.Instance{{Role: topology.ControlPlane, KubernetesVersion: "1.35.0"}}
 		}, ""},
 		"there is no data": {func(s *fixture) { s.State.Topology = topology.Topology{} }, ""},
 	} {
-		s := fixture{cluster: desired.Cluster{Digest: "new", Policy: desired.Policy{VerifyBackups: time.Hour}}}
-		s.Accepted = desired.Settings{Name: "a", Digest: "old", VerifyBackups: time.Hour}
+		s := fixture{cluster: desired.Cluster{Digest: "new"}}
+		s.Accepted = desired.Settings{Name: "a", Digest: "old"}
 		s.State.Topology, _ = topology.New(volume, group("a", "1.34.2"))
 		s.Plan.Changes = []diff.Change{{Effect: diff.Roll, Have: group("a", "1.34.2"), Want: group("a", "1.35.5")}}
 		c.edit(&s)

@@ -109,6 +109,20 @@ func (open Store) UpdateSettings(ctx context.Context, cluster desired.Cluster, c
 	})
 }
 
+// PublishAddons stores the copies of Cilium's addon that the role that plans still lacks.
+func (open Store) PublishAddons(ctx context.Context, cluster desired.Cluster) error {
+	for name, addon := range cluster.UnpublishedAddons {
+		store, err := open(ctx, cluster)
+		if err != nil {
+			return fmt.Errorf("open the state store: %w", err)
+		}
+		if err := state.Put(ctx, store, name, addon); err != nil {
+			return fmt.Errorf("write %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
 // LoadRestores reads the cluster's restore log.
 func (open Store) LoadRestores(ctx context.Context, cluster desired.Cluster) (restore.Log, error) {
 	return load[restore.Log](ctx, open, cluster, restoreDocument)

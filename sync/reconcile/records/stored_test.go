@@ -16,6 +16,7 @@ import (
 
 func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "backups.json", map[string][]backups.Verification{})
+	formattest.Check(t, "cilium-addon.json", topology.AddonCopy{})
 	formattest.Check(t, "drift.json", drift.History{})
 	formattest.Check(t, "identity.json", identity.Identity{})
 	formattest.Check(t, "launch-settings.json", topology.LaunchSettings{})

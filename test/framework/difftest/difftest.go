@@ -134,6 +134,7 @@ func (s NodeSpec) Render(t *testing.T) (topology.LaunchTemplate, []topology.Boot
 
 	template := topology.LaunchTemplate{
 		Name:         "nodes",
+		Image:        "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001",
 		InstanceType: s.InstanceType,
 		UserData:     "#!/bin/bash\n" + document + s.Script,
 		Tags:         topology.Tags{topology.TagCluster: "example.com"}.With(s.Tags),

@@ -98,9 +98,6 @@ spec:
   minSize: 1
   maxSize: 1
   subnets: [{{.}}]
-  {{- with $.Team}}
-  nodeLabels: {example.com/team: {{.}}}
-  {{- end}}
 {{- end}}
 ---
 apiVersion: kops.k8s.io/v1alpha2
