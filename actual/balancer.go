@@ -63,7 +63,7 @@ func (b Balancer) MayTarget(group topology.Ref) bool {
 }
 
 // IsDraining reports whether the target has been deregistered, and may still have connections.
-func (s TargetState) IsDraining() bool { return s == TargetDraining || s == TargetUnhealthyDraining }
+func (s TargetState) IsDraining() bool { return s == TargetDraining }
 
 // A ServiceTargetGroup is a target group in the cluster's VPC that no Auto Scaling group of the cluster has. Only its targets say whether
 // it serves the cluster.

@@ -91,11 +91,10 @@ type TargetState string
 
 // The target states that Quorate distinguishes.
 const (
-	TargetHealthy           TargetState = "healthy"
-	TargetUnhealthy         TargetState = "unhealthy"
-	TargetUnused            TargetState = "unused"
-	TargetDraining          TargetState = "draining"
-	TargetUnhealthyDraining TargetState = "unhealthy.draining"
+	TargetHealthy   TargetState = "healthy"
+	TargetUnhealthy TargetState = "unhealthy"
+	TargetUnused    TargetState = "unused"
+	TargetDraining  TargetState = "draining"
 )
 
 // Targets has the target health at each load balancer, by instance ID. An instance that is not registered has no entry.

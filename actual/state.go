@@ -83,6 +83,8 @@ type Facts struct {
 	// RetiredVolumes are the former volumes of etcd members, which Quorate has taken out of use but keeps. They are also in
 	// [State.Leftovers].
 	RetiredVolumes []topology.RetiredVolume
+	// SpareVolumes are the empty volumes that restores have created, and not given to a member. They are also leftovers.
+	SpareVolumes []topology.SpareVolume `json:",omitempty"`
 
 	// Users has an entry for each owned resource that the manifests remove or replace, and that something outside the topology uses.
 	// It lists the sorted AWS IDs of those instances, load balancers, NAT gateways, network interfaces, route tables and security groups.

@@ -141,7 +141,9 @@ func (e *executor) changeResource(ctx context.Context, a action.Action) error {
 	case action.EvictPod:
 		return e.cfg.Kubernetes.Evict(ctx, a.Pod)
 	case action.CreateVolume:
-		return wrap(resources.CreateVolume(ctx, a.Volume, a.Token), "create %s", a.Volume.Ref())
+		return wrap(resources.CreateVolume(ctx, a.Volume, a.Token, a.Spare), "create %s", a.Volume.Ref())
+	case action.DeleteSpareVolume:
+		return wrap(resources.DeleteSpareVolume(ctx, a.ID), "delete the spare volume %s", a.ID)
 	case action.RetireVolume:
 		return wrap(resources.RetireVolume(ctx, a.ID, a.Volume, a.Reason, a.Tags), "retire %s", a.ID)
 	case action.DeleteVolume:

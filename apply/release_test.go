@@ -90,7 +90,7 @@ func TestABrokenNodeStaysOutOfServiceWhileItsConnectionsDrain(t *testing.T) {
 	b := s.zones["b"]
 	b.dead = true
 	s.runUntil(func() bool { return len(s.backups) > 0 })
-	b.deregistered, s.aws = true, func(f *actual.Resources) { f.Targets[api]["i-2b"] = actual.TargetUnhealthyDraining }
+	b.deregistered, s.aws = true, func(f *actual.Resources) { f.Targets[api]["i-2b"] = actual.TargetDraining }
 	if s.runMinutes(4); !b.deregistered || b.leaving == "" {
 		t.Errorf("zone b was returned to service while its connections drain:\n%s", s.world)
 	}

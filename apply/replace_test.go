@@ -167,11 +167,11 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 		faults
 		wantWait condition.MessageID
 	}{
-		"a budget blocks a pod":       {withPods(blockedByPDB), condition.InstanceDraining},
-		"a pod is shutting down":      {withPods(slowShutdown), condition.InstanceDraining},
-		"connections are open":        {draining(actual.TargetDraining), condition.ConnectionsDraining},
-		"they outlast a failed check": {draining(actual.TargetUnhealthyDraining), condition.ConnectionsDraining},
-		"it is registered again":      {draining(actual.TargetHealthy), condition.ConnectionsDraining},
+		"a budget blocks a pod":  {withPods(blockedByPDB), condition.InstanceDraining},
+		"a pod is shutting down": {withPods(slowShutdown), condition.InstanceDraining},
+		"connections are open":   {draining(actual.TargetDraining), condition.ConnectionsDraining},
+		"it fails its checks":    {draining(actual.TargetUnhealthy), condition.ConnectionsDraining},
+		"it is registered again": {draining(actual.TargetHealthy), condition.ConnectionsDraining},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario(t, "2")

@@ -1,14 +1,17 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -46,7 +49,7 @@ func (e *executor) advanceRestore(ctx context.Context, out *Outcome) (recovered 
 		decision := restore.Next(in, record)
 		e.logDecision("restore", record.Phase, decision.String(), decision.Wait)
 		if err := e.doAll(ctx, decision.Actions, out); err != nil {
-			return nil, err
+			return nil, cmp.Or(e.cancelUnprepared(ctx, record, err), err)
 		}
 
 		if decision.Verify {
@@ -71,6 +74,18 @@ func (e *executor) advanceRestore(ctx context.Context, out *Outcome) (recovered 
 
 	out.Reason = record.Describe()
 	return nil, nil
+}
+
+// cancelUnprepared takes a restore out of the queue if AWS has denied its first writes. It would otherwise begin as soon as someone grants
+// the permission, even if its commit has been reverted. While the manifests ask for it, the next reconcile queues it again.
+func (e *executor) cancelUnprepared(ctx context.Context, record restore.Restore, cause error) error {
+	_, isDenied := awscall.DeniedAction(cause)
+	if !isDenied || record.Phase != restore.Queued || !record.Reserved.IsZero() {
+		return nil
+	}
+
+	record.Phase = restore.Canceled
+	return wrap(e.in.SaveRestore(ctx, record), "cancel the restore")
 }
 
 // readForRestore reads what the restore's phase is decided from.
@@ -142,7 +157,7 @@ func (e *executor) readBackupStores(ctx context.Context, record restore.Restore,
 		if err != nil {
 			return fmt.Errorf("list the commands for etcd %s: %w", backup.Etcd, err)
 		}
-		if len(commands) > 0 {
+		if slices.Contains(commands, path.Base(restore.CommandPath)) {
 			in.PendingCommands = append(in.PendingCommands, backup.Etcd)
 		}
 	}

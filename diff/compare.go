@@ -23,7 +23,8 @@ func (in Input) CompareResource(want, have topology.Resource) Change {
 	}
 
 	change := Change{Ref: want.Ref(), Want: want, Have: have}
-	change.Fields = append(in.requestedReplacement(change.Ref), Compare(in.resolveKeyAlias(want), have)...)
+	compared := in.acceptDefaultEncryption(in.resolveKeyAlias(want), have)
+	change.Fields = append(in.requestedReplacement(change.Ref), Compare(compared, have)...)
 	in.confirmNetworkSwitch(change.Fields)
 	in.classifyAPIAccess(&change)
 	in.guardEncryptionKeys(&change)

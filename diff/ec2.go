@@ -151,6 +151,19 @@ func (p Policy) resolveKeyAlias(want topology.Resource) topology.Resource {
 	return want
 }
 
+// acceptDefaultEncryption gives a volume that has never asked for encryption whatever AWS has given it. An account with EBS encryption
+// by default encrypts every volume, so the plan would forbid the volumes that it has just created. Other resources are returned unchanged.
+func (p Policy) acceptDefaultEncryption(want, have topology.Resource) topology.Resource {
+	wanted, isVolume := want.(topology.Volume)
+	if !isVolume || !p.NeverEncrypted[wanted.Ref()] {
+		return want
+	}
+
+	found, _ := have.(topology.Volume)
+	wanted.Encrypted = found.Encrypted
+	return wanted
+}
+
 // classifyMemberList allows adding etcd members. It forbids removing or renaming one.
 func classifyMemberList(want, have []string) (Effect, condition.Condition) {
 	removed := lists.Subtract(have, want)

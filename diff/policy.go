@@ -66,6 +66,8 @@ type Policy struct {
 	ConfirmKeyLoss func() (value string, confirmed bool) `json:"-"`
 	// KeyARNs maps the KMS key aliases of etcd volumes to key ARNs.
 	KeyARNs map[string]string
+	// NeverEncrypted are the etcd volumes whose manifests do not ask for encryption, and did not before.
+	NeverEncrypted map[topology.Ref]bool `json:",omitempty"`
 	// KeptDrift lists, by resource, the fields that were changed outside Git and are to be left as they are in AWS. Fields that
 	// change together share one name, such as "template"; see [Change.PartOf].
 	KeptDrift map[topology.Ref][]string

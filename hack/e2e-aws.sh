@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Creates a small cluster in an AWS account, rolls it, corrects drift, compares it with kops, and deletes it. Quorate has only the role that
-# quorate iam-policy prints. See docs/how-to/adopt-a-cluster.md#test-quorate-in-your-aws-account. It needs quorate, kops, aws and git on the PATH.
+# Creates a small cluster in an AWS account, rolls it, corrects drift, compares it with kops, restores etcd, and deletes it. Quorate has only
+# the role that quorate iam-policy prints. See docs/how-to/adopt-a-cluster.md#test-quorate-in-your-aws-account. It needs quorate, kops, aws and git on the PATH.
 set -euo pipefail
 
 usage='usage: make e2e-aws ACCOUNT=123456789012 STATE_STORE=s3://bucket [REGION=us-east-1] [API_ACCESS=203.0.113.7/32] [YES=1]'
@@ -194,6 +194,42 @@ shows_every_launch() {
 	done
 }
 
+count_failed_launches() { on_probe describe-scaling-activities --query "length(Activities[?StatusCode=='Failed' || StatusCode=='Cancelled'])" --output text; }
+list_warm() { on_probe describe-warm-pool --query "Instances[?LifecycleState=='Warmed:Stopped'].InstanceId" --output text; }
+count_warm() { list_warm | wc -w | tr -d ' '; }
+
+# skips_terminated_warm_instance ends a warm instance through EC2, as a rollout does, and lets the group grow at once.
+skips_terminated_warm_instance() {
+	local failures
+	on_probe resume-processes
+	within 600 0 query_group "$probe" 'length(Instances)' || fail "the instances of $probe did not end"
+	on_probe put-warm-pool --min-size 1 --max-group-prepared-capacity 1
+	within 900 1 count_warm || fail "the warm pool of $probe did not fill"
+
+	failures=$(count_failed_launches)
+	aws ec2 terminate-instances --instance-ids "$(list_warm)" >/dev/null
+	on_probe set-desired-capacity --desired-capacity 1
+	within 900 1 query_group "$probe" "length(Instances[?LifecycleState=='InService'])" && [ "$(count_failed_launches)" = "$failures" ]
+}
+
+# simulator_allows ACTION ARN [FLAG…] reports whether IAM's simulator allows a request, given a policy that does.
+simulator_allows() {
+	local decision policy='{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "'"$1"'", "Resource": "'"$2"'"}]}'
+	decision=$(aws iam simulate-principal-policy --policy-source-arn "${as_role[1]}" --policy-input-list "$policy" \
+		--action-names "$1" --resource-arns "$2" "${@:3}" --query 'EvaluationResults[0].EvalDecision' --output text)
+	[ "$decision" = allowed ]
+}
+
+# restore_etcd overwrites etcd's data with the newest backup.
+restore_etcd() {
+	local backup id
+	quorate backups clusters "${as_role[@]}" >backups.txt || fail "the backups cannot be listed"
+	backup=$(awk '$1 == "quorate.dev/restore:" { gsub(/"/, ""); print $2 }' backups.txt)
+	id=$(awk '$1 == "quorate.dev/confirm:" { print $2; exit }' backups.txt)
+	[ -n "$backup" ] || fail "there is no backup to restore"
+	quorate restore clusters --from "$backup" --confirm "$id" "${as_role[@]}" >restore.log 2>&1
+}
+
 # empty_group NAME LINE prints an InstanceGroup without instances.
 empty_group() {
 	printf '%s\n' --- 'apiVersion: kops.k8s.io/v1alpha2' 'kind: InstanceGroup' "metadata: {name: $1, labels: {kops.k8s.io/cluster: $cluster}}" \
@@ -211,7 +247,7 @@ delete_probes() {
 
 delete_cluster() {
 	step "Deleting $cluster. Do not interrupt this. If it does not finish, run: kops delete cluster $cluster --state $KOPS_STATE_STORE --region $AWS_REGION --yes"
-	local result=0 snapshot leftovers
+	local result=0 snapshot volume leftovers
 	stop_service
 	delete_probes
 	awk -v name="$cluster" '{ print } $0 == "  name: " name { print "  annotations: {quorate.dev/deletion: " name "}" }' clusters/cluster.yaml >edited.yaml
@@ -228,6 +264,9 @@ delete_cluster() {
 	{ delete_policies && aws iam delete-role --role-name "$run"; } || result=1
 	for snapshot in $(list_snapshots); do # Quorate keeps snapshots of the etcd volumes
 		aws ec2 delete-snapshot --snapshot-id "$snapshot" >/dev/null
+	done
+	for volume in $(ec2 describe-volumes --filters "$owned" Name=tag:Name,Values='retired.*','spare.*' --query 'Volumes[].VolumeId'); do
+		aws ec2 delete-volume --volume-id "$volume" >/dev/null # it also keeps the volumes that a restore has replaced
 	done
 	if ! leftovers=$(list_leftovers) || [ -n "$leftovers" ]; then
 		echo "FAILED: resources with the tag KubernetesCluster=$cluster may be left, and cost money: $leftovers" >&2
@@ -264,8 +303,8 @@ kops create cluster "$cluster" --dry-run --output yaml --cloud aws --zones "$zon
 add_to_workers 'warmPool: {minSize: 1, maxSize: 1}'
 cat <<END
 
-This creates an IAM role, up to 8 instances, 6 etcd volumes, 2 load balancers and a VPC in account $ACCOUNT, region $AWS_REGION.
-It takes about an hour and a half, and costs about 0.55 US dollars an hour in us-east-1.
+This creates an IAM role, up to 8 instances, 12 etcd volumes, 2 load balancers and a VPC in account $ACCOUNT, region $AWS_REGION.
+It takes about two hours, and costs about 0.55 US dollars an hour in us-east-1.
 Everything is deleted at the end, also after a failure or Ctrl-C.
 END
 if [ "${YES:-}" != 1 ]; then
@@ -363,6 +402,15 @@ on_probe suspend-processes --scaling-processes Terminate
 verdict a-termination-works-while-terminate-is-suspended terminates_at_once
 verdict no-launch-appears-after-its-suspension shows_every_launch
 on_probe set-desired-capacity --desired-capacity 0
+verdict a-launch-skips-a-warm-instance-that-ec2-has-terminated skips_terminated_warm_instance
+on_probe delete-warm-pool --force-delete
+on_probe set-desired-capacity --desired-capacity 0
+
+step "Asking what is unknown of IAM's simulator"
+verdict the-simulator-takes-a-target-group-for-add-tags simulator_allows elasticloadbalancing:AddTags "$targets"
+verdict the-simulator-takes-an-empty-tag-value simulator_allows autoscaling:UpdateAutoScalingGroup "$(query_workers AutoScalingGroupARN)" \
+	--context-entries '[{"ContextKeyName": "aws:ResourceTag/empty", "ContextKeyType": "string", "ContextKeyValues": [""]}]'
+echo "verdict: github-counts-statuses-against-its-limit-on-content: AWS cannot tell" >>verdicts.txt
 
 empty_group spot "maxPrice: '0.05'" >>clusters/cluster.yaml
 empty_group mixed 'mixedInstancesPolicy: {instances: [t3.medium, t3.large], onDemandAboveBase: 0}' >>clusters/cluster.yaml
@@ -371,7 +419,7 @@ start_service
 verdict spot-options-and-mixed-instances-read-back-as-written await_result
 stop_service
 
-# This comes last, because kops takes any new version for a reason to replace nodes.
+# This comes after the comparison, because kops takes any new version for a reason to replace nodes.
 step "Checking what the simulator assumes about launch templates"
 good=$(ec2 describe-launch-templates --launch-template-names "$workers" --query 'LaunchTemplates[0].LatestVersionNumber')
 content=$(query_latest LaunchTemplateData)
@@ -379,3 +427,7 @@ add_version "$good" "KeyName=$run-missing"
 belief setting-latest-again-checks-the-template 1 count_refusals
 add_version "$good" "ImageId=$(query_latest LaunchTemplateData.ImageId)"
 belief a-copied-version-equals-its-source "$content" query_latest LaunchTemplateData
+
+# This comes last, because a restore that fails leaves no control plane.
+step "Restoring etcd"
+verdict "the-etcd-manager-of-kops-$(kops version --short)-restores-a-backup" restore_etcd

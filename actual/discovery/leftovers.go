@@ -126,13 +126,14 @@ func (o *discovery) addLeftoverVolumes() {
 	for _, volume := range o.volumes {
 		tags := ec2Tags(volume.Tags)
 		_, isEtcd := actual.ParseEtcdTag(tags)
+		_, isSpare := topology.ParseSpareVolume(tags)
 
 		var reason string
 		claim := tags[tagClaimName]
 		switch {
 		case claim != "":
 			reason = fmt.Sprintf("Kubernetes created it for the claim %s/%s", tags[tagClaimNamespace], claim)
-		case !isEtcd && !topology.IsRetiredVolume(tags) && volume.State == ec2types.VolumeStateAvailable:
+		case !isEtcd && !isSpare && !topology.IsRetiredVolume(tags) && volume.State == ec2types.VolumeStateAvailable:
 			reason = "it outlived its instance, as deleteOnTermination: false asks"
 		default:
 			continue

@@ -176,6 +176,7 @@ func (o *discovery) collectFacts() actual.Facts {
 		Unreadable:           o.unreadableKinds(),
 		FailedCreations:      o.failedCreations,
 		RetiredVolumes:       o.retired,
+		SpareVolumes:         o.listSpareVolumes(),
 		AttachedTo:           o.volumeAttachments(),
 		AMIs:                 o.collectAMIs(),
 		TemplateAMIs:         o.templateAMIs(),

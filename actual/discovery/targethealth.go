@@ -61,7 +61,7 @@ func readTargetGroup(ctx context.Context, api elb.DescribeTargetHealthAPIClient,
 			continue
 		}
 
-		id, state := aws.ToString(description.Target.Id), actual.TargetState(description.TargetHealth.State)
+		id, state := aws.ToString(description.Target.Id), convertTargetState(*description.TargetHealth)
 		if address, err := netip.ParseAddr(id); err == nil && balancer.TargetsPods {
 			balancer.Addresses = append(balancer.Addresses, actual.AddressTarget{Address: address, State: state})
 		} else {
@@ -73,6 +73,18 @@ func readTargetGroup(ctx context.Context, api elb.DescribeTargetHealthAPIClient,
 	slices.Sort(balancer.Ports)
 	balancer.Ports = slices.Compact(balancer.Ports)
 	return nil
+}
+
+// convertTargetState resolves "unhealthy.draining", which AWS reports for a target that fails its checks and keeps its connections. It
+// can last 100 hours, and the target is still registered: if that counted as draining, a drain would wait, and never deregister it.
+func convertTargetState(health elbtypes.TargetHealth) actual.TargetState {
+	switch {
+	case health.State != elbtypes.TargetHealthStateEnumUnhealthyDraining:
+		return actual.TargetState(health.State)
+	case health.Reason == elbtypes.TargetHealthReasonEnumDeregistrationInProgress:
+		return actual.TargetDraining
+	}
+	return actual.TargetUnhealthy
 }
 
 // classicDraining is the description of an instance whose connections are being drained. There is no state for this: the

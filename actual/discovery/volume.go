@@ -56,6 +56,9 @@ func convertVolumes(o *discovery) {
 		if topology.IsRetiredVolume(found.tags) {
 			o.addRetiredVolume(found)
 		}
+		if _, isSpare := topology.ParseSpareVolume(found.tags); isSpare {
+			o.addLeftover(found, "an empty volume for a restore of etcd; delete it yourself if no restore is in progress")
+		}
 
 		etcd, isEtcd := actual.ParseEtcdTag(found.tags)
 		if !isEtcd {
@@ -100,6 +103,22 @@ func (o *discovery) addRetiredVolume(found candidate) {
 		At:       at,
 	})
 	o.addLeftover(found, "a retired etcd volume ("+found.tags[topology.TagRetiredReason]+"); "+keptVolumeRemedy)
+}
+
+// listSpareVolumes returns the empty volumes that restores have created for themselves.
+func (o *discovery) listSpareVolumes() (spares []topology.SpareVolume) {
+	for _, described := range o.volumes {
+		spare, isSpare := topology.ParseSpareVolume(ec2Tags(described.Tags))
+		if !isSpare || described.State == ec2types.VolumeStateDeleting || described.State == ec2types.VolumeStateDeleted {
+			continue
+		}
+
+		spare.ID = aws.ToString(described.VolumeId)
+		spare.IsAvailable = described.State == ec2types.VolumeStateAvailable
+		spare.HasFailed = described.State == ec2types.VolumeStateError
+		spares = append(spares, spare)
+	}
+	return spares
 }
 
 // AWS's defaults for gp3 volumes.

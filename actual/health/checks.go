@@ -140,7 +140,7 @@ func checkBalancers(targets actual.Targets, group topology.AutoScalingGroup, ins
 		case actual.TargetUnhealthy:
 			check.Result = CheckFailed
 			check.Reason = "it is unhealthy at " + ref.String()
-		case actual.TargetDraining, actual.TargetUnhealthyDraining, actual.TargetUnused: // these have no health check result
+		case actual.TargetDraining, actual.TargetUnused: // these have no health check result
 		}
 	}
 	return check

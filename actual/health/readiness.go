@@ -128,7 +128,7 @@ func registrationOf(state actual.TargetState) Registration {
 	switch state {
 	case "":
 		return Deregistered
-	case actual.TargetDraining, actual.TargetUnhealthyDraining:
+	case actual.TargetDraining:
 		return Draining
 	default:
 		return Registered

@@ -122,11 +122,14 @@ type (
 
 // Changes of etcd volumes.
 type (
-	// CreateVolume creates an empty volume. Token makes the request idempotent across commits.
+	// CreateVolume creates an empty volume. Token makes the request idempotent across commits. If the spare volume with the ID Spare
+	// still exists, that gets the volume's tags instead.
 	CreateVolume struct {
-		Volume topology.Volume
-		Token  string
+		Volume       topology.Volume
+		Token, Spare string
 	}
+	// DeleteSpareVolume deletes an empty volume that no member has had.
+	DeleteSpareVolume struct{ ID string }
 	// RetireVolume retags a volume, so that etcd-manager ignores it.
 	RetireVolume struct {
 		Volume     topology.Volume

@@ -39,20 +39,16 @@ func checkPermissions(ctx context.Context, clients awsapi.Clients, in Input, fin
 	byKind.dropExistingServiceRoles(ctx, clients.IAM)
 	sorted := byKind.sorted()
 
-	var calls []func() error
-	for _, sim := range sorted {
-		calls = append(calls, func() error { return sim.simulate(ctx, clients.IAM, in, callerARN) })
-	}
-	if err := awsapi.RunConcurrently(calls...); err != nil {
-		return err
-	}
+	// A request that IAM refuses hides no verdict of another.
+	failure := runForEach(sorted, func(sim *simulation) error { return sim.simulate(ctx, clients.IAM, in, callerARN) })
 
 	if in.ReadOnly && byKind.indicateReadOnlyRole() {
 		findings.addWarning("this role may change nothing, and what the role that applies the plan may do was not checked; " +
 			"quorate iam-policy --apply prints what it needs")
-		return nil
+		return failure
 	}
 
+	unconfirmed := runForEach(sorted, func(sim *simulation) error { return sim.confirmDenials(ctx, clients.IAM, in, callerARN) })
 	byKind.warnOfUncertain(findings)
 	for _, sim := range sorted {
 		for _, action := range sim.denied {
@@ -63,7 +59,16 @@ func checkPermissions(ctx context.Context, clients awsapi.Clients, in Input, fin
 			))
 		}
 	}
-	return nil
+	return cmp.Or(failure, unconfirmed)
+}
+
+// runForEach calls run for all simulations concurrently.
+func runForEach(all []*simulation, run func(*simulation) error) error {
+	var calls []func() error
+	for _, sim := range all {
+		calls = append(calls, func() error { return run(sim) })
+	}
+	return awsapi.RunConcurrently(calls...)
 }
 
 // callerPrincipalARN returns the ARN of the IAM user or role whose policies apply to the caller. It returns "" for a caller
@@ -93,7 +98,7 @@ func callerPrincipalARN(ctx context.Context, clients awsapi.Clients) (string, er
 
 // CheckRole asks IAM whether the caller may create and delete every resource that the cluster owns, and replace the instances of
 // its groups, regardless of the current plan. It ignores in.Changes, and resources with a lifecycle override. It returns an error
-// if IAM could not be queried.
+// if IAM could not be queried, together with what it has found all the same.
 func CheckRole(ctx context.Context, clients awsapi.Clients, in Input, overrides topology.LifecycleOverrides) (Findings, error) {
 	in.Changes = nil
 	for ref, want := range in.Want.All() {
@@ -115,10 +120,8 @@ func CheckRole(ctx context.Context, clients awsapi.Clients, in Input, overrides 
 	}
 
 	var findings Findings
-	if err := checkPermissions(ctx, clients, in, &findings); err != nil {
-		return Findings{}, err
-	}
-	return findings, nil
+	err := checkPermissions(ctx, clients, in, &findings)
+	return findings, err
 }
 
 // simulations holds one simulation for each resource kind, and for each of the pseudo-kinds below. A service-linked role has its
@@ -173,7 +176,22 @@ func buildSimulations(in Input) simulations {
 			byKind.addActions(kindInstance, change, change.Want, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:DeleteTags")
 		}
 	}
+
+	if in.Restarted.Name != "" {
+		byKind.addRestoreActions(in)
+	}
 	return byKind
+}
+
+// addRestoreActions adds the actions with which a restore stops and starts a group, and retires its volumes.
+func (s simulations) addRestoreActions(in Input) {
+	group := Change{Ref: in.Restarted.Ref(), Want: in.Restarted}
+	s.addForChange(in, group, "autoscaling:UpdateAutoScalingGroup")
+	s.addActions(kindInstance, group, in.Restarted, "ec2:instance/i-"+placeholderID, "ec2:TerminateInstances")
+
+	for _, volume := range changesOf[topology.Volume](in) {
+		s.addForChange(in, volume.Change, "ec2:CreateSnapshot", "ec2:DeleteTags")
+	}
 }
 
 // addIndirectActions adds the actions that a change requires on other resources: iam:PassRole on the instance role, the launches of a
@@ -264,7 +282,7 @@ func (s simulations) sorted() (list []*simulation) {
 func (s simulations) indicateReadOnlyRole() bool {
 	hasCertainDenial := false
 	for _, sim := range s {
-		if !sim.hasDenial {
+		if sim.hasVerdict && !sim.hasDenial {
 			return false
 		}
 		hasCertainDenial = hasCertainDenial || len(sim.denied) > 0
@@ -275,10 +293,11 @@ func (s simulations) indicateReadOnlyRole() bool {
 // warnOfUncertain warns about the actions for which IAM's simulator has no reliable answer. The simulator denies everything
 // that a conditional service control policy covers, and it does not know the context of a real request.
 func (s simulations) warnOfUncertain(findings *Findings) {
-	var deniedBySCP, missingContext []string
+	var deniedBySCP, missingContext, unexplained []string
 	for _, sim := range s {
 		deniedBySCP = append(deniedBySCP, sim.deniedBySCP...)
 		missingContext = append(missingContext, sim.missingContext...)
+		unexplained = append(unexplained, sim.unexplained...)
 	}
 
 	formatActions := func(actions []string) string {
@@ -292,5 +311,9 @@ func (s simulations) warnOfUncertain(findings *Findings) {
 	if len(missingContext) > 0 {
 		findings.addWarning("whether IAM allows %s depends on condition keys that are only known when the calls are made",
 			formatActions(missingContext))
+	}
+	if len(unexplained) > 0 {
+		findings.addWarning("IAM's simulator does not allow %s, but the role's policies may not be the cause, so the calls may succeed",
+			formatActions(unexplained))
 	}
 }

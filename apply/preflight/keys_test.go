@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	kmstypes "github.com/aws/aws-sdk-go-v2/service/kms/types"
 
@@ -39,11 +40,17 @@ func (f fakeKMS) ListGrants(_ context.Context, in *kms.ListGrantsInput, _ ...fun
 	return out, nil
 }
 
+func (fakeKMS) GetEbsDefaultKmsKeyId(context.Context, *ec2.GetEbsDefaultKmsKeyIdInput, ...func(*ec2.Options)) (*ec2.GetEbsDefaultKmsKeyIdOutput, error) {
+	return &ec2.GetEbsDefaultKmsKeyIdOutput{KmsKeyId: aws.String("alias/aws/ebs")}, nil
+}
+
 // keyProblems runs checkKeys for the creation of an encrypted resource, and returns the problems, one per line.
 func keyProblems(t *testing.T, keys fakeKMS, user topology.Resource) string {
 	t.Helper()
 	var found Findings
-	if err := checkKeys(t.Context(), fakeClients(keys), inputCreating(t, actual.Facts{}, user), &found); err != nil {
+	in := inputCreating(t, actual.Facts{}, user)
+	in.ReadOnly = true // TestTheDefaultKeyOfTheAccountIsChecked covers the caller's own access
+	if err := checkKeys(t.Context(), fakeClients(keys), in, &found); err != nil {
 		t.Fatal(err)
 	}
 	return strings.Join(reasons(found), "\n")

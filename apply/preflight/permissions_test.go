@@ -46,7 +46,7 @@ func (f *fakeIAM) SimulatePrincipalPolicy(_ context.Context, in *iam.SimulatePri
 	out := &iam.SimulatePrincipalPolicyOutput{}
 	for _, action := range in.ActionNames {
 		result := iamtypes.EvaluationResult{EvalActionName: &action, EvalDecision: iamtypes.PolicyEvaluationDecisionTypeAllowed}
-		if strings.Contains(f.denied+f.missingContext, action) {
+		if strings.Contains(f.denied+f.missingContext, action) && len(in.PolicyInputList) == 0 {
 			result.EvalDecision = iamtypes.PolicyEvaluationDecisionTypeImplicitDeny
 		}
 		if strings.Contains(f.missingContext, action) {

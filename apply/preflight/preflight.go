@@ -45,6 +45,8 @@ type Input struct {
 	// SlowStarts are the groups for which [Findings.SurgeRoom] is wanted. ParallelGroups of them may roll at once.
 	SlowStarts     []topology.Ref
 	ParallelGroups int
+	// Restarted is a control-plane group that a restore stops and starts. The volumes in Changes then replace its present ones.
+	Restarted topology.AutoScalingGroup
 }
 
 // notFound returns the problem that the region lacks a resource which the manifests name. field is what the author must correct.

@@ -14,6 +14,7 @@ import (
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -22,11 +23,15 @@ import (
 type simulation struct {
 	ref       topology.Ref      // the first change, on which problems are reported
 	resource  topology.Resource // supplies the ID and tags for the request
-	arnSuffix string            // the resource's ARN in the short form SERVICE:NAME
+	arnSuffix string            // the resource's ARN, in full or in the short form SERVICE:NAME
 	actions   map[string]int    // how many changes need each action
 
-	hasDenial bool     // IAM did not allow at least one action
-	denied    []string // the actions that IAM is certain to deny
+	hasVerdict bool     // IAM has judged at least one action
+	hasDenial  bool     // IAM did not allow at least one action
+	denied     []string // the actions that IAM is certain to deny
+	implicit   []string // those of denied that no statement matches; see [simulation.confirmDenials]
+	// unexplained are the actions that the simulator did not allow, with an answer whose meaning is unknown.
+	unexplained []string
 	// deniedBySCP and missingContext are actions that the simulator did not allow, but that may still succeed: it cannot
 	// evaluate the conditions of a service control policy, or it lacked a condition key.
 	deniedBySCP, missingContext []string
@@ -34,29 +39,82 @@ type simulation struct {
 
 // simulate runs the simulation, and records its results in s.
 func (s *simulation) simulate(ctx context.Context, api *iam.Client, in Input, callerARN string) error {
-	pages := iam.NewSimulatePrincipalPolicyPaginator(api, &iam.SimulatePrincipalPolicyInput{
-		PolicySourceArn: &callerARN,
-		ActionNames:     slices.Sorted(maps.Keys(s.actions)),
-		ResourceArns:    []string{s.resourceARN(in, callerARN)},
-		ContextEntries:  s.contextEntries(callerARN, in.Region),
-	})
-	results, err := awsapi.CollectPages(ctx, pages, func(p *iam.SimulatePrincipalPolicyOutput) []iamtypes.EvaluationResult {
-		return p.EvaluationResults
-	})
-	if err != nil {
-		return fmt.Errorf("simulate the policies of %s: %w", callerARN, err)
-	}
-
+	results, err := evaluateActions(ctx, api, s.newRequest(in, callerARN, slices.Sorted(maps.Keys(s.actions))))
 	for _, result := range results {
+		s.hasVerdict = true
 		if result.EvalDecision != iamtypes.PolicyEvaluationDecisionTypeAllowed {
 			s.recordDenial(result)
 		}
 	}
-	return nil
+	return err
+}
+
+// confirmDenials checks that the caller's policies are the cause of each implicit denial. The simulator gives the same answer for an ARN
+// that it does not take for an action, whatever the policies say. So it is asked again, with a policy that allows the action.
+func (s *simulation) confirmDenials(ctx context.Context, api *iam.Client, in Input, callerARN string) error {
+	if len(s.implicit) == 0 {
+		return nil
+	}
+
+	request := s.newRequest(in, callerARN, s.implicit)
+	allowAll := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":%q}]}`, request.ResourceArns[0])
+	request.PolicyInputList = []string{allowAll}
+	request.PermissionsBoundaryPolicyInputList = []string{allowAll}
+	results, err := evaluateActions(ctx, api, request)
+
+	for _, action := range s.implicit {
+		isCaused := slices.ContainsFunc(results, func(result iamtypes.EvaluationResult) bool {
+			return aws.ToString(result.EvalActionName) == action && result.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeAllowed
+		})
+		if !isCaused {
+			s.denied = slices.DeleteFunc(s.denied, func(other string) bool { return other == action })
+			s.unexplained = append(s.unexplained, action)
+		}
+	}
+	return err
+}
+
+func (s *simulation) newRequest(in Input, callerARN string, actions []string) iam.SimulatePrincipalPolicyInput {
+	return iam.SimulatePrincipalPolicyInput{
+		PolicySourceArn: &callerARN,
+		ActionNames:     actions,
+		ResourceArns:    []string{s.resourceARN(in, callerARN)},
+		ContextEntries:  s.contextEntries(callerARN, in.Region),
+	}
+}
+
+// evaluateActions sends a request to the simulator. IAM refuses one that mixes actions which its simulator knows with others, so each
+// is then asked for alone. The results are valid even if there is an error.
+func evaluateActions(ctx context.Context, api *iam.Client, request iam.SimulatePrincipalPolicyInput) ([]iamtypes.EvaluationResult, error) {
+	pages := iam.NewSimulatePrincipalPolicyPaginator(api, &request)
+	results, err := awsapi.CollectPages(ctx, pages, func(p *iam.SimulatePrincipalPolicyOutput) []iamtypes.EvaluationResult {
+		return p.EvaluationResults
+	})
+	if err == nil {
+		return results, nil
+	}
+	if awscall.Code(err) != "InvalidInput" || len(request.ActionNames) == 1 {
+		return nil, fmt.Errorf("simulate the policies of %s: %w", aws.ToString(request.PolicySourceArn), err)
+	}
+
+	var all []iamtypes.EvaluationResult
+	var failure error
+	for _, action := range request.ActionNames {
+		single := request
+		single.ActionNames = []string{action}
+		results, err := evaluateActions(ctx, api, single)
+		all = append(all, results...)
+		failure = cmp.Or(failure, err)
+	}
+	return all, failure
 }
 
 // resourceARN returns the full ARN on which the actions are simulated.
 func (s *simulation) resourceARN(in Input, callerARN string) string {
+	if strings.HasPrefix(s.arnSuffix, "arn:") {
+		return s.arnSuffix
+	}
+
 	arnParts := strings.SplitN(callerARN, ":", 6) // arn:PARTITION:iam::ACCOUNT:NAME
 	partition := arnParts[1]
 	account := arnParts[4]
@@ -90,8 +148,13 @@ func (s *simulation) recordDenial(result iamtypes.EvaluationResult) {
 		s.deniedBySCP = append(s.deniedBySCP, action)
 	case s.lacksContext(result):
 		s.missingContext = append(s.missingContext, action)
-	default:
+	case result.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeExplicitDeny:
 		s.denied = append(s.denied, action)
+	case result.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeImplicitDeny:
+		s.denied = append(s.denied, action)
+		s.implicit = append(s.implicit, action)
+	default:
+		s.unexplained = append(s.unexplained, action)
 	}
 }
 
@@ -106,14 +169,14 @@ func (s *simulation) lacksContext(result iamtypes.EvaluationResult) bool {
 		missing = slices.Concat(missing, specific.MissingContextValues)
 	}
 
-	// The manifests do not have the tags of a resource that belongs to someone else.
+	// The manifests do not have the tags of a resource that belongs to someone else. No policy selects a key by the cluster's tag.
 	known := simulatedKeys
-	if isOwned(s.resource) {
+	if isOwned(s.resource) || s.actions[generateDataKey] > 0 {
 		known = slices.Concat(known, []string{"aws:ResourceTag/" + topology.TagCluster})
 	}
 
 	return slices.ContainsFunc(missing, func(key string) bool {
-		isOfOtherService := strings.HasPrefix(key, "s3:") || strings.HasPrefix(key, "kms:")
+		isOfOtherService := strings.HasPrefix(key, "s3:") || strings.HasPrefix(key, "kms:") && s.actions[generateDataKey] == 0
 		return !isOfOtherService && !slices.ContainsFunc(known, func(other string) bool { return strings.EqualFold(key, other) })
 	})
 }
@@ -145,6 +208,8 @@ func (s *simulation) contextEntries(callerARN, region string) []iamtypes.Context
 	switch {
 	case isRecord:
 		entries = append(entries, stringListEntry(changeRecords+"NormalizedRecordNames", strings.ToLower(record.Name)))
+	case s.actions[generateDataKey] > 0:
+		return append(entries, stringEntry("kms:ViaService", "ec2."+region+".amazonaws.com"))
 	case s.actions["iam:PassRole"] > 0:
 		entries = append(entries, stringEntry("iam:PassedToService", "ec2.amazonaws.com"))
 	case s.actions["iam:CreateServiceLinkedRole"] > 0:

@@ -43,7 +43,7 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	// Requesting a launch template again is pointless: its client token would only return the same ID.
 	templateCreated := previous.ID != "" && ref.Kind == topology.KindLaunchTemplate
 	if couldDuplicate || templateCreated {
-		return condition.WaitIdle(creation.NotVisibleUntil(ref, previous))
+		return condition.WaitIdle(withKeyHint(creation.NotVisibleUntil(ref, previous), want))
 	}
 
 	entry := previous.Renew("", c.now())

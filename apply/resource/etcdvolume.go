@@ -22,7 +22,23 @@ import (
 
 // CreateVolume creates an etcd volume that is in no plan, as an etcd restore does. EC2's idempotency token is derived from seed
 // instead of the Git commit, so it stays the same if a later commit resumes the restore.
-func (c *Client) CreateVolume(ctx context.Context, v topology.Volume, seed string) error {
+//
+// If spare is the ID of a [topology.SpareVolume] that still exists, that becomes the volume.
+func (c *Client) CreateVolume(ctx context.Context, v topology.Volume, seed, spare string) error {
+	if spare != "" {
+		state, err := volumes{c.env}.checkLiveness(ctx, spare)
+		switch {
+		case state == resourceLive:
+			return c.tagEC2(ctx, spare, tagChange{set: v.Tags})
+		case state == resourceDead, awscall.IsNotFound(err):
+			// The control plane is down, so a new volume is better than none.
+		case err != nil:
+			return fmt.Errorf("describe the spare volume %s: %w", spare, err)
+		default:
+			return condition.Wait(NotVisibleYet(spare)) // it may have its tags already, and a member must not get two volumes
+		}
+	}
+
 	e := c.env
 	e.commit = seed
 	_, err := e.volumes().create(ctx, v, c.IDs())

@@ -24,7 +24,7 @@ func (e env) volumes() kindHandler {
 		find:       v.findExisting,
 		create:     v.create,
 		updateTags: e.tagEC2,
-		// Tags are updated before the volume is modified, because AWS delays a second modification for hours.
+		// Tags are updated before the volume is modified, because AWS can delay a modification for hours.
 		updaters: []fieldUpdater[topology.Volume]{
 			{
 				fields: []string{"type", "sizeGiB", "iops", "throughput"},
@@ -101,7 +101,15 @@ func (v volumes) checkLiveness(ctx context.Context, id string) (liveness, error)
 	}
 }
 
-// modifyVolume sets the volume's type, size, IOPS and throughput. It returns a wait error during AWS's cooldown period.
+// withKeyHint adds a possible cause to the wait for a new volume that AWS does not show. EC2 reports no error for it.
+func withKeyHint(wait condition.Condition, want topology.Resource) condition.Condition {
+	if want.Ref().Kind != topology.KindVolume {
+		return wait
+	}
+	return wait.Suffix("; EC2 can discard a volume whose KMS key this role may not use, also the account's default key")
+}
+
+// modifyVolume sets the volume's type, size, IOPS and throughput. It returns a wait error while AWS accepts no modification.
 func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) error {
 	if err := v.recordMountedSize(ctx, t); err != nil {
 		return fmt.Errorf("record the size of the file system: %w", err)
@@ -115,14 +123,13 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 		Throughput: awsapi.Int32OrNil(t.want.Throughput),
 	})
 	if awscall.IsResourceBusy(err) {
-		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)
-		reason.Until = v.now().Add(modificationCooldownHours * time.Hour) // at the latest
+		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationPeriodHours)
+		reason.Until = v.now().Add(modificationPeriodHours * time.Hour) // at the latest
 		hasWrittenTags := t.change.HasPrefix("tags[")
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awscall.Code(err) + ")"), Idle: !hasWrittenTags}
 	}
 	return RequeueIfBusy(err, NotVisibleYet("the volume"))
 }
 
-// modificationCooldownHours is the time that AWS requires between two modifications of a volume (EBS user guide, "Requirements
-// for Amazon EBS volume modifications").
-const modificationCooldownHours = 6
+// modificationPeriodHours is the rolling period in which AWS accepts four modifications of a volume (API reference, ModifyVolume).
+const modificationPeriodHours = 24

@@ -40,9 +40,12 @@ type volumeDeleter struct {
 	now     func() time.Time
 }
 
-// A snapshotProof shows that all data on a volume is in a completed snapshot. Only [volumeDeleter.collectProofs] creates one,
-// and no volume is deleted without one.
-type snapshotProof struct{ volume, snapshot string }
+// A snapshotProof shows that all data on a volume is in a completed snapshot, or that it is a spare, which has no data. Only
+// [volumeDeleter.collectProofs] and [Client.DeleteSpareVolume] create one, and no volume is deleted without one.
+type snapshotProof struct {
+	volume, snapshot string
+	isSpare          bool
+}
 
 // advanceDeletion performs the next step for one volume. It returns nil once the volume is deleted, and a wait error until then.
 func (d volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume, ids topology.Bindings) error {
@@ -226,7 +229,7 @@ func userTags(tags []ec2types.Tag) topology.Tags {
 }
 
 func (d volumeDeleter) deleteVolume(ctx context.Context, proof snapshotProof) error {
-	if proof.volume == "" || proof.snapshot == "" {
+	if proof.volume == "" || (proof.snapshot == "" && !proof.isSpare) {
 		return errors.New("an etcd volume is not removed without a completed snapshot of it")
 	}
 
@@ -239,4 +242,17 @@ func (d volumeDeleter) deleteVolume(ctx context.Context, proof snapshotProof) er
 func (c *Client) DeleteVolume(ctx context.Context, have topology.Volume) error {
 	deleter := volumeDeleter{api: c.clients.EC2, cluster: c.cluster, now: c.now}
 	return deleter.advanceDeletion(ctx, have, c.IDs())
+}
+
+// DeleteSpareVolume deletes a [topology.SpareVolume], which is empty and needs no snapshot. It leaves any other volume alone.
+func (c *Client) DeleteSpareVolume(ctx context.Context, id string) error {
+	deleter := volumeDeleter{api: c.clients.EC2, cluster: c.cluster, now: c.now}
+	found, err := deleter.describeVolumes(ctx, []string{id})
+	if err != nil {
+		return fmt.Errorf("check that no member has it: %w", err)
+	}
+	if _, isSpare := topology.ParseSpareVolume(userTags(found[id].Tags)); !isSpare {
+		return nil
+	}
+	return deleter.deleteVolume(ctx, snapshotProof{volume: id, isSpare: true})
 }

@@ -49,7 +49,9 @@ var (
 )
 
 // Advance moves the restore with the same confirmation to the phase of r. It never moves a restore to an earlier phase. Within a
-// phase it only records a fence, and only once. It returns [ErrCanceled] if the restore is no longer in the log, and
+// phase it only records the time of the reservation or a fence, and only once.
+//
+// It returns [ErrCanceled] if the restore is no longer in the log, and
 // [ErrAlreadyStarted] if r cancels a restore that has left the queue.
 func (l *Log) Advance(r Restore) error {
 	if r.Phase == Canceled {
@@ -69,6 +71,8 @@ func (l *Log) Advance(r Restore) error {
 		if r.Phase == Finished {
 			l.Etcd = r.resultingEtcd()
 		}
+	case stored.Phase == Queued && stored.Reserved.IsZero():
+		stored.Reserved = r.Reserved
 	case stored.Phase == Restoring && stored.Fence.At.IsZero():
 		stored.Fence = r.Fence
 	}
@@ -86,6 +90,12 @@ func (l *Log) cancel(r Restore) error {
 	}
 
 	l.Restores = slices.Delete(l.Restores, i, i+1)
+	if r.Refusal.IsSet() {
+		if l.Refusals == nil {
+			l.Refusals = map[string]condition.Condition{}
+		}
+		l.Refusals[r.Confirmation] = r.Refusal
+	}
 	return nil
 }
 

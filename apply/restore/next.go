@@ -107,22 +107,51 @@ func (in Input) escalate(why condition.Condition, since time.Time) condition.Con
 // leaveQueue starts a queued restore, or cancels it.
 func leaveQueue(in Input, record Restore) Transition {
 	if why := findReasonToCancel(in, record); why != "" {
-		record.Phase = Canceled
-		return Transition{Decision: action.Wait(condition.Of(condition.RestoreExpired, "why", why)), Record: record}
+		return cancel(in, record, condition.Of(condition.RestoreExpired, "why", why))
 	}
 
 	groups, resolved := resolveSubnets(in.Cluster, record.Groups)
 	if !resolved {
-		return Transition{Decision: action.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))}
+		return Transition{Decision: action.Wait(condition.Of(condition.RestorePreparing, "what", "the subnets in the new zones"))}
 	}
 	if wait := condition.First(in.PauseCheck, checkBackups(in, record)); wait.IsSet() {
 		return Transition{Decision: action.Wait(wait)}
 	}
 
+	// What fails after the control plane has stopped prolongs the outage, so it is tried for real before.
+	if record.Reserved.IsZero() {
+		record.Reserved = in.At
+		return Transition{Decision: testBackupStores(record), Record: record}
+	}
+	spares, unfinished := reserveVolumes(in, record)
+	if unfinished.Wait.IsSet() {
+		return unfinished
+	}
+
 	record.Phase = Stopping
 	record.Started = in.At.Truncate(time.Second)
 	record.Groups = withOldTemplates(in.Cluster, groups)
+	record.Spares = spares
 	return Transition{Record: record}
+}
+
+// cancel takes a restore out of the queue, and deletes the volumes that it has created.
+func cancel(in Input, record Restore, why condition.Condition) Transition {
+	deletions := deleteSpares(in, func(spare topology.SpareVolume) bool { return spare.Restore == record.Confirmation })
+	record.Phase = Canceled
+	return Transition{Decision: action.Do(deletions).ThenWait(why), Record: record}
+}
+
+// testBackupStores writes a file where each restore command will be. IAM's simulator knows neither a bucket's policy nor its key.
+func testBackupStores(record Restore) (decision action.Decision) {
+	for _, backup := range record.Backups {
+		decision.Actions = append(decision.Actions, action.PutObject{
+			Store:   backup.Store,
+			Path:    writeTestPath,
+			Content: "Quorate has checked that it can write a restore command here.\n",
+		})
+	}
+	return decision
 }
 
 // findReasonToCancel checks that the operator's confirmation still applies, right before the first instance is terminated.

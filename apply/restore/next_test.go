@@ -43,7 +43,7 @@ func newSituation(t *testing.T, phase Phase) *situation {
 		Groups:       map[string]Group{"a": {Min: 1}},
 	}
 	for _, member := range []string{"a", "b", "c"} {
-		s.record.Volumes = append(s.record.Volumes, topology.Volume{Name: member, EtcdCluster: "main", Member: member})
+		s.record.Volumes = append(s.record.Volumes, topology.Volume{Name: member, EtcdCluster: "main", Member: member, Zone: member})
 	}
 	return s
 }
@@ -58,6 +58,18 @@ func (s *situation) hasVolumes(t *testing.T, n int) {
 		s.Bindings[v.Ref()] = "vol-" + v.Name
 	}
 	s.Topology = topologyOf(t, volumes...)
+}
+
+// hasSpares makes AWS show a spare for each of the first volumes, a minute after they were requested. A state is "available",
+// "creating" or "error".
+func (s *situation) hasSpares(states ...string) {
+	s.record.Reserved = s.At.Add(-time.Minute)
+	for i, state := range states {
+		name := s.record.Volumes[i].Name
+		s.Facts.SpareVolumes = append(s.Facts.SpareVolumes, topology.SpareVolume{
+			ID: "vol-new-" + name, Name: name, Restore: s.record.Confirmation, IsAvailable: state == "available", HasFailed: state == "error",
+		})
+	}
 }
 
 func hasQuorum(s *situation) {
@@ -82,6 +94,12 @@ func TestNext(t *testing.T) {
 	fenced := func(id string) change {
 		return func(s *situation) { s.record.Fence = Fence{At: s.At, Instances: []string{id}} }
 	}
+	const ready, creating, failed = "available", "creating", "error"
+	spares := func(states ...string) change { return func(s *situation) { s.hasSpares(states...) } }
+	justReserved := func(s *situation) { s.record.Reserved = s.At }
+	oneZone := func(s *situation) { s.record.Volumes[2].Zone = "a" }
+	otherRestore := func(s *situation) { s.record.Confirmation = confirm.Scope{}.RequestAt(s.At, confirm.Overwrite, "").ID }
+	recorded := func(s *situation) { s.record.Spares = map[string]string{"a": "vol-new-a"} }
 	backupGone := func(s *situation) { s.BackupFiles["main"] = 1 }
 	launching := func(s *situation) { s.ActiveGroups = []string{"a"} }
 	unlisted := func(s *situation) { s.UsableVolumes = []string{"vol-a"} }
@@ -94,7 +112,18 @@ func TestNext(t *testing.T) {
 		changes []change
 		want    string
 	}{
-		"the phase is saved before anything is terminated": {Queued, nil, "save:Stopping"},
+		"the backup store is tried first":       {Queued, nil, "PutObject save:Queued"},
+		"then the volumes are created":          {Queued, []change{spares(ready, creating)}, "CreateVolume wait:RestorePreparing"},
+		"a key may still fail":                  {Queued, []change{spares(ready, ready, ready), justReserved}, "wait:RestorePreparing"},
+		"those of another restore do not count": {Queued, []change{spares(ready, ready, ready), otherRestore}, "CreateVolume CreateVolume CreateVolume wait:RestorePreparing"}, //nolint:dupword // one action each
+		"one zone may be down":                  {Queued, []change{spares(ready, ready), after(2 * time.Minute)}, "save:Stopping"},
+		"a zone that is up must deliver":        {Queued, []change{spares(ready, ready), oneZone, after(2 * time.Minute)}, "DeleteSpareVolume? DeleteSpareVolume? wait:RestoreLacksVolumes save:Canceled"}, //nolint:dupword // one action each
+		"the volumes disappear":                 {Queued, []change{spares(), after(2 * time.Minute)}, "wait:RestoreLacksVolumes save:Canceled"},
+		"most volumes fail":                     {Queued, []change{spares(ready, failed, failed)}, "DeleteSpareVolume? DeleteSpareVolume? DeleteSpareVolume? wait:RestoreLacksVolumes save:Canceled"}, //nolint:dupword // one action each
+		"a canceled restore leaves no volume":   {Queued, []change{spares(ready), hasQuorum}, "DeleteSpareVolume? wait:RestoreExpired save:Canceled"},
+		"only unused spares are deleted":        {Stopping, []change{spares(ready, ready), recorded}, "ScaleToZero PutObject DeleteSpareVolume? wait:RestoreStarting save:Restoring"},
+
+		"the phase is saved before anything is terminated": {Queued, []change{spares(ready, ready, ready)}, "save:Stopping"},
 		"etcd has recovered":     {Queued, []change{hasQuorum}, "wait:RestoreExpired save:Canceled"},
 		"it was queued long ago": {Queued, []change{after(16 * time.Minute)}, "wait:RestoreExpired save:Canceled"},
 		"the cluster is paused":  {Queued, []change{pauseCheck(condition.Paused)}, "wait:RestoreExpired save:Canceled"},

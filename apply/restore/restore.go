@@ -42,8 +42,8 @@ import (
 type Phase string
 
 const (
-	// Queued means that the restore is recorded, and waits for the process that holds the lock for changing the cluster. No
-	// instance has been terminated yet.
+	// Queued means that the restore is recorded. The process that holds the lock for changing the cluster tries the backup stores,
+	// and creates the new volumes. No instance has been terminated yet.
 	Queued Phase = "Queued"
 	// Canceled removes a queued restore from the log, as if it had never been requested.
 	Canceled Phase = "Canceled"
@@ -83,6 +83,12 @@ type Restore struct {
 	// Volumes are the ones to create, and OldVolumes the IDs of those that they replace, lost ones included.
 	Volumes    []topology.Volume `json:"volumes,omitempty"`
 	OldVolumes []string          `json:"oldVolumes,omitempty"`
+	// Reserved is when a queued restore began to create the volumes, as spares. Spares has the IDs of those that AWS had provided
+	// when it left the queue, by the name of the volume.
+	Reserved time.Time         `json:"reserved,omitzero"`
+	Spares   map[string]string `json:"spares,omitempty"`
+	// Refusal is why a canceled restore must not be queued again with the same confirmation. It is stored in [Log.Refusals].
+	Refusal condition.Condition `json:"-"`
 
 	// Revision is that of etcd main when the restore finished. etcd-manager copies the keys into a new etcd cluster, so it is
 	// unrelated to the revision of the backup.
@@ -159,6 +165,9 @@ func (r Restore) Members(etcd string) []topology.Volume {
 // CommandPath is where Quorate puts its command, below a backup store. etcd-manager executes every file of that name below
 // control/, and deletes it afterwards. The folder is fixed, so that a second write cannot queue a second restore.
 const CommandPath = "control/quorate-restore/_command.json"
+
+// writeTestPath is a file that etcd-manager ignores, and that needs the same permission as [CommandPath].
+const writeTestPath = "control/quorate-restore/write-test"
 
 // Command returns the content of the command file for one backup, as etcd-manager-ctl restore-backup writes it.
 func (r Restore) Command(b Backup) string {

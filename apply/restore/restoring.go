@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// startControlPlane creates the new volumes, starts the groups, and waits for etcd-manager to execute the commands. Calls that
+// startControlPlane hands out the new volumes, starts the groups, and waits for etcd-manager to execute the commands. Calls that
 // fail because one zone is down do not block the other zones.
 func startControlPlane(in Input, record Restore) Transition {
 	creations, missingVolumes := createVolumes(in, record)
@@ -35,8 +35,8 @@ func startControlPlane(in Input, record Restore) Transition {
 	return Transition{Decision: action.Do(action.Each(actions)).ThenWait(in.escalate(wait, record.Stopped))}
 }
 
-// createVolumes returns the actions that create the new volumes, and describes what is still missing. The first member of each etcd
-// cluster gets its volume before the others, so that its etcd-manager leads from the start and performs the restore.
+// createVolumes returns the actions that give the members their new volumes, and describes what is still missing. The first member of
+// each etcd cluster gets its volume before the others, so that its etcd-manager leads from the start and performs the restore.
 func createVolumes(in Input, record Restore) (actions []action.Action, missing string) {
 	exists := func(volume topology.Volume) bool {
 		_, found := in.Have().Get(volume.Ref())
@@ -55,7 +55,7 @@ func createVolumes(in Input, record Restore) (actions []action.Action, missing s
 		}
 
 		for _, volume := range slices.DeleteFunc(members, exists) {
-			actions = append(actions, action.CreateVolume{Volume: volume, Token: record.Confirmation})
+			actions = append(actions, action.CreateVolume{Volume: volume, Token: record.Confirmation, Spare: record.Spares[volume.Name]})
 			missing = cmp.Or(missing, "the new etcd volumes")
 		}
 	}

@@ -34,7 +34,10 @@ func stopControlPlane(in Input, record Restore) Transition {
 			Content: record.Command(backup),
 		})
 	}
-	decision = decision.ThenWait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes"))
+
+	// An earlier restore may have left some, and a zone that was down may have delivered late.
+	unused := deleteSpares(in, func(spare topology.SpareVolume) bool { return record.Spares[spare.Name] != spare.ID })
+	decision = decision.Then(action.Do(unused)).ThenWait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes"))
 
 	record.Phase = Restoring
 	record.Stopped = in.At

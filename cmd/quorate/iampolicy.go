@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -35,8 +36,8 @@ func iamPolicyCommand() *cobra.Command {
 		Short:   "Print the least-privilege IAM policy that Quorate needs",
 		Example: "  quorate iam-policy --apply clusters --account 123456789012 --dir policies",
 		Long: `Print, as JSON, the least-privilege IAM policy that Quorate needs to plan
-(--plan) or to apply changes (--apply). It asks AWS only for the roles of
-instance profiles that the manifests name.
+(--plan) or to apply changes (--apply). It asks AWS only for the account's
+default EBS key, and the roles of instance profiles that the manifests name.
 
 With paths, the policy is limited to the clusters in those manifests and the
 resources that they reference. Without manifests, it covers every cluster in
@@ -149,20 +150,43 @@ func (o iamPolicyOptions) buildScope(cmd *cobra.Command) (permissions.Scope, err
 	if err != nil {
 		return permissions.Scope{}, err
 	}
+
+	provider := access.New(access.Config{ReadOnly: true})
 	for _, cluster := range clusters {
 		if cluster.ConfigBase == "" {
 			return permissions.Scope{}, errPolicyNeedsStore
 		}
-		scope.Clusters = append(scope.Clusters, o.describeCluster(cmd, cluster))
+		scope.Clusters = append(scope.Clusters, o.describeCluster(cmd, provider, cluster))
 	}
+
+	o.addDefaultKeys(cmd, provider, clusters, scope.Clusters)
 	return scope, nil
+}
+
+// addDefaultKeys gives each of described the default EBS key of its cluster's account, and warns once if AWS does not tell some.
+func (o iamPolicyOptions) addDefaultKeys(
+	cmd *cobra.Command, provider *access.Provider, clusters []desired.Cluster, described []permissions.Cluster,
+) {
+	errs := make([]error, len(clusters))
+	var reading sync.WaitGroup // without credentials, each read takes seconds to fail
+	for i, cluster := range clusters {
+		reading.Go(func() {
+			described[i].DefaultEBSKey, errs[i] = provider.ReadDefaultEBSKey(cmd.Context(), cluster, o.account)
+		})
+	}
+	reading.Wait()
+
+	if err := cmp.Or(errs...); err != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: if the account has its own default KMS key for EBS, the policy lacks it; "+
+			"run this command with credentials for the account: %v\n", explainAWSError(err))
+	}
 }
 
 var errPolicyNeedsStore = errors.New(
 	"name the state store with --state-store or KOPS_STATE_STORE, so that the policy opens no other bucket")
 
 // describeCluster returns what the policy must allow for one cluster. It warns if AWS does not tell the roles of instance profiles.
-func (o iamPolicyOptions) describeCluster(cmd *cobra.Command, cluster desired.Cluster) permissions.Cluster {
+func (o iamPolicyOptions) describeCluster(cmd *cobra.Command, provider *access.Provider, cluster desired.Cluster) permissions.Cluster {
 	described := permissions.Cluster{
 		Name:           cluster.Name,
 		Region:         cluster.Region,
@@ -181,7 +205,6 @@ func (o iamPolicyOptions) describeCluster(cmd *cobra.Command, cluster desired.Cl
 		return described
 	}
 
-	provider := access.New(access.Config{ReadOnly: true})
 	roles, err := provider.ReadProfileRoles(cmd.Context(), cluster)
 	if err != nil {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: iam:PassRole assumes that each instance profile's role has the profile's name; "+

@@ -90,6 +90,8 @@ type APILoadBalancer struct {
 type EtcdCluster struct {
 	Name    string       `json:"name"`
 	Members []EtcdMember `json:"etcdMembers"`
+	// Image replaces the etcd binaries that kops bundles.
+	Image   string `json:"image"`
 	Backups struct {
 		Store string `json:"backupStore"`
 	} `json:"backups"`

@@ -18,7 +18,9 @@ import (
 // is us-east-1.
 func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, error) {
 	location, err := api.GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: aws.String(bucket)})
-	if _, denied := awscall.DeniedAction(err); denied { // only the bucket's owner may call GetBucketLocation from another region
+
+	// Only the bucket's owner may call GetBucketLocation from another region, and the endpoint of an opt-in region may refuse it too.
+	if code := awscall.Code(err); code != "" && code != "NoSuchBucket" {
 		if region := headBucketRegion(ctx, api, bucket); region != "" {
 			return region, nil
 		}

@@ -138,7 +138,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		EventBridge: eventbridge.NewFromConfig(cfg),
 		CloudWatch:  cloudwatch.NewFromConfig(cfg),
 		CloudTrail:  cloudtrail.NewFromConfig(cfg),
-		S3:          s3.NewFromConfig(s3Config, usePathStyle),
+		S3:          s3.NewFromConfig(s3Config, usePathStyle, o.Pool.negotiateEncryption),
 		Quotas:      servicequotas.NewFromConfig(cfg),
 		SSM:         ssm.NewFromConfig(cfg),
 		STS:         sts.NewFromConfig(cfg),

@@ -40,6 +40,8 @@ const (
 type Pool struct {
 	limiters limiterSet
 	sessions *lru.Cache
+	// aes256Buckets has the names of the buckets that accept only writes which ask for that encryption.
+	aes256Buckets sync.Map
 
 	mu      sync.Mutex
 	configs map[string]aws.Config // by region

@@ -124,8 +124,8 @@ var (
 
 	VolumeJustChanged = CodeWaitingForAWS.define("VolumeJustChanged", message{
 		actor:       AWS,
-		text:        "AWS allows one change to a volume every {hours} hours, and the last one is unfinished or too recent",
-		explanation: "EBS enforces a cooldown between modifications of a volume.",
+		text:        "AWS allows four changes to a volume in {hours} hours, and none while the last one is unfinished",
+		explanation: "EBS limits how often a volume is modified.",
 	})
 
 	Throttled = CodeWaitingForAWS.define("Throttled", message{

@@ -143,6 +143,22 @@ var (
 		remedy:      "run quorate plan",
 		explanation: "A restore terminates all control-plane nodes. It begins only if most of them can be launched again, on new volumes.",
 	})
+
+	RestoreLacksVolumes = CodeRestoreImpossible.define("RestoreLacksVolumes", message{
+		actor:  Operator,
+		text:   "nothing was stopped, because AWS has not provided the new volume {volumes}; {do}",
+		remedy: "check the EBS quotas and the volume's KMS key with quorate doctor, then confirm with a new ID from quorate backups",
+		explanation: "A restore creates its volumes before it stops the control plane. EC2 accepts a request whose KMS key the role may " +
+			"not use, and then fails or discards the volume. An encrypted volume that names no key gets the account's default key.",
+	})
+
+	RestoreCustomImage = CodeRestoreImpossible.define("RestoreCustomImage", message{
+		actor:  Author,
+		text:   "kops cannot restore etcd with the custom image {image}; {do}",
+		remedy: "in the same commit, remove etcdClusters[].image",
+		explanation: "etcd-manager reads a backup with a fixed patch release of etcd. With a custom image, kops does not install that " +
+			"release, so the restore could never finish.",
+	})
 )
 
 // The code RestoreOverdue, and its message.
@@ -190,6 +206,12 @@ var (
 		actor:       Service,
 		text:        "etcd is being restored from backup {backup}, and the API is down until that is done",
 		explanation: "Do not replace nodes or change etcd meanwhile. The commit status, or quorate restore, shows the progress.",
+	})
+
+	RestorePreparing = CodeRestoreProgress.define("RestorePreparing", message{
+		actor:       AWS,
+		text:        "restore, before anything is stopped: waiting for {what}",
+		explanation: "Quorate creates what the new control plane needs while the old one is still there.",
 	})
 
 	RestoreStopping = CodeRestoreProgress.define("RestoreStopping", message{

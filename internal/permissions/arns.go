@@ -222,7 +222,7 @@ func (c Cluster) sharedResources(prefix, resourceType string) []string {
 }
 
 // kmsKeys returns the ARN or "key/ID" of each KMS key that encrypts a volume. IAM cannot refer to a key by its alias, so an alias gives
-// "key/*".
+// "key/*". The account's default key counts also for a volume that asks for no encryption, because the account can enforce that any day.
 func (c Cluster) kmsKeys() []string {
 	if c.Topology.Len() == 0 {
 		return []string{"key/*"}
@@ -242,11 +242,11 @@ func (c Cluster) kmsKeys() []string {
 	}
 
 	for _, volume := range topology.Of[topology.Volume](c.Topology) {
-		add(volume.KMSKey)
+		add(cmp.Or(volume.KMSKey, c.DefaultEBSKey))
 	}
 	for _, template := range topology.Of[topology.LaunchTemplate](c.Topology) {
 		for _, device := range template.BlockDevices {
-			add(device.KMSKey)
+			add(cmp.Or(device.KMSKey, c.DefaultEBSKey))
 		}
 	}
 	return keys

@@ -38,6 +38,7 @@ var planGrants = []grant{
 		ec2:DescribeLaunchTemplateVersions ec2:DescribeLaunchTemplates ec2:DescribeNatGateways ec2:DescribeNetworkInterfaces
 		ec2:DescribeRouteTables ec2:DescribeSecurityGroupRules ec2:DescribeSecurityGroups ec2:DescribeSnapshots
 		ec2:DescribeSubnets ec2:DescribeVolumes ec2:DescribeVolumesModifications ec2:DescribeVpcAttribute ec2:DescribeVpcs
+		ec2:GetEbsDefaultKmsKeyId ec2:GetEbsEncryptionByDefault
 		elasticloadbalancing:DescribeAccountLimits elasticloadbalancing:DescribeInstanceHealth elasticloadbalancing:DescribeListeners
 		elasticloadbalancing:DescribeLoadBalancerAttributes elasticloadbalancing:DescribeLoadBalancers
 		elasticloadbalancing:DescribeTags elasticloadbalancing:DescribeTargetGroupAttributes

@@ -29,6 +29,8 @@ type Cluster struct {
 	BackupStores []string
 	// ProfileRoles are the ARNs of the roles in the instance profiles that the manifests name. It is nil if they are unknown.
 	ProfileRoles []string
+	// DefaultEBSKey is the ARN of the account's own KMS key for volumes that name none. It is empty if there is none, or it is unknown.
+	DefaultEBSKey string
 	// VerifyBackups lets the role that plans read the results of backup verifications.
 	VerifyBackups bool
 	// DiscoveryStore is the URL of the OIDC discovery documents of the service account issuer, if the cluster has one.

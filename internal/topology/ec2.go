@@ -261,5 +261,49 @@ func IsRetiredVolume(tags Tags) bool {
 	return tags[TagRetiredFrom] != ""
 }
 
+// A SpareVolume is an empty volume that a restore has created before it stops anything. etcd-manager ignores it until it gets the tags
+// of its member. It is not part of any topology.
+type SpareVolume struct {
+	// ID is the EBS volume ID, and Name is the [Volume.Name] that it is to get.
+	ID, Name string
+	// Restore is the confirmation ID of the restore.
+	Restore string
+	// IsAvailable and HasFailed are both false while AWS creates it.
+	IsAvailable, HasFailed bool
+}
+
+// sparePrefix begins the name of a [SpareVolume], "spare.RESTORE.NAME". Only the name marks it, so that one call gives it to its member.
+const sparePrefix = "spare."
+
+// AsSpare returns the volume with the tags of a [SpareVolume] of the restore with the given confirmation ID.
+func (v Volume) AsSpare(restore string) Volume {
+	tags := Tags{}
+	for key, value := range v.Tags {
+		if !strings.HasPrefix(key, TagEtcdPrefix) {
+			tags[key] = value
+		}
+	}
+
+	tags[TagName] = sparePrefix + restore + "." + v.Name
+	v.Tags = tags
+	return v
+}
+
+// ParseSpareVolume returns the name and the restore of the [SpareVolume] that has the tags. A volume that has or had a member is none.
+func ParseSpareVolume(tags Tags) (_ SpareVolume, isSpare bool) {
+	for key := range tags {
+		if strings.HasPrefix(key, TagEtcdPrefix) || key == TagRetiredFrom {
+			return SpareVolume{}, false
+		}
+	}
+
+	rest, hasPrefix := strings.CutPrefix(tags[TagName], sparePrefix)
+	restore, name, _ := strings.Cut(rest, ".")
+	if !hasPrefix || !strings.Contains(name, ".etcd-") {
+		return SpareVolume{}, false
+	}
+	return SpareVolume{Name: name, Restore: restore}, true
+}
+
 // HasKeyAlias reports whether the KMS key is given by an alias, or by the ARN of one.
 func (v Volume) HasKeyAlias() bool { return strings.Contains(v.KMSKey, "alias/") }

@@ -168,7 +168,7 @@ func (w *world) canUseKMSKey(key string) bool {
 	if strings.HasSuffix(key, missingKeyID) {
 		return false
 	}
-	if err != nil || w.region.userPolicy == nil || key == "" || strings.HasSuffix(key, defaultKey) {
+	if err != nil || w.region.userPolicy == nil || key == "" || strings.HasSuffix(key, managedKeyID) {
 		return true
 	}
 	if !strings.HasPrefix(key, "arn:") {

@@ -126,7 +126,7 @@ type locationXML struct {
 	Region  string   `xml:",chardata"`
 }
 
-// getBucketLocation works from every region. The location is empty for us-east-1.
+// getBucketLocation works from every region, but see [Traits.IsOptInRegion]. The location is empty for us-east-1.
 func (w *world) getBucketLocation(in s3Request) (s3Response, error) {
 	b, err := w.bucketInAnyRegion(in.Bucket)
 	if err == nil {
@@ -134,6 +134,9 @@ func (w *world) getBucketLocation(in s3Request) (s3Response, error) {
 	}
 	if err != nil {
 		return s3Response{}, err
+	}
+	if w.region.traits.IsOptInRegion && in.Region == w.region.cfg.Region && b.Region != in.Region {
+		return s3Response{}, refuse("IllegalLocationConstraintException", "This endpoint does not serve buckets in %s", b.Region)
 	}
 	location := b.Region
 	if location == "us-east-1" {

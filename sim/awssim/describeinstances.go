@@ -2,6 +2,7 @@ package awssim
 
 import (
 	"cmp"
+	"encoding/base64"
 	"slices"
 	"strconv"
 	"time"
@@ -315,4 +316,42 @@ func newInstanceStatusXML(i *instance) instanceStatusXML {
 		check.Details.Items = []statusDetail{{"reachability", i.reachability()}}
 	}
 	return instanceStatusXML{i.ID, i.Zone, newInstanceStateXML(i), check, check}
+}
+
+type describeInstanceAttributeInput struct {
+	InstanceID string `wire:"InstanceId"`
+	Attribute  string
+}
+
+// instanceAttributeOutput has only the attribute that was asked for.
+type instanceAttributeOutput struct {
+	InstanceID         string                `xml:"instanceId"`
+	Type               *instanceAttributeXML `xml:"instanceType"`
+	UserData           *instanceAttributeXML `xml:"userData"`
+	DisableTermination *instanceAttributeXML `xml:"disableApiTermination"`
+}
+
+type instanceAttributeXML struct {
+	Value string `xml:"value,omitempty"`
+}
+
+func (w *world) describeInstanceAttribute(in describeInstanceAttributeInput) (instanceAttributeOutput, error) {
+	i, err := w.instance(in.InstanceID)
+	if err != nil {
+		return instanceAttributeOutput{}, err
+	}
+
+	out := instanceAttributeOutput{InstanceID: i.ID}
+	switch in.Attribute {
+	case "instanceType":
+		out.Type = &instanceAttributeXML{Value: i.Type}
+	case "userData":
+		out.UserData = &instanceAttributeXML{Value: base64.StdEncoding.EncodeToString(i.userData())}
+	case "disableApiTermination":
+		isProtected := i.Data.DisableTermination != nil && *i.Data.DisableTermination
+		out.DisableTermination = &instanceAttributeXML{Value: strconv.FormatBool(isProtected)}
+	default:
+		return instanceAttributeOutput{}, notImplemented("the attribute " + in.Attribute)
+	}
+	return out, nil
 }

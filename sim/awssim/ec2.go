@@ -16,6 +16,10 @@ var ec2Operations = map[string]operation{
 	"DescribeInstanceTypeOfferings":      reads((*world).describeOfferings),
 	"DescribeReservedInstancesOfferings": reads((*world).describeReservedOfferings),
 
+	// ebsdefaults.go
+	"GetEbsDefaultKmsKeyId":     reads((*world).getEBSDefaultKey),
+	"GetEbsEncryptionByDefault": reads((*world).getEBSEncryptionByDefault),
+
 	// tag.go
 	"CreateTags":   mutates((*world).createTags),
 	"DeleteTags":   mutates((*world).deleteTags),
@@ -121,11 +125,12 @@ var ec2Operations = map[string]operation{
 	"DeleteLaunchTemplateVersions":   mutates((*world).deleteLaunchTemplateVersions),
 
 	// runinstances.go, describeinstances.go
-	"RunInstances":            mutates((*world).runInstances),
-	"DescribeInstances":       reads((*world).describeInstances),
-	"DescribeInstanceStatus":  reads((*world).describeInstanceStatus),
-	"ModifyInstanceAttribute": mutates((*world).modifyInstanceAttribute),
-	"TerminateInstances":      mutates((*world).terminateInstances),
+	"RunInstances":              mutates((*world).runInstances),
+	"DescribeInstances":         reads((*world).describeInstances),
+	"DescribeInstanceStatus":    reads((*world).describeInstanceStatus),
+	"DescribeInstanceAttribute": reads((*world).describeInstanceAttribute),
+	"ModifyInstanceAttribute":   mutates((*world).modifyInstanceAttribute),
+	"TerminateInstances":        mutates((*world).terminateInstances),
 }
 
 // query holds the filters and paging parameters. It is embedded in the input of Describe operations.

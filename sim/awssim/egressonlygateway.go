@@ -57,8 +57,10 @@ func (w *world) deleteEgressOnlyGateway(in egressOnlyGatewayIDInput) (deleteEgre
 	return deleteEgressOnlyGatewayOutput{true}, nil
 }
 
-// AWS supports only tag filters for egress-only gateways.
-var egressOnlyGatewayFilters = filterTable[*egressOnlyGateway]{}
+// The API reference lists only tag filters for egress-only gateways, but kops finds a shared one by its VPC.
+var egressOnlyGatewayFilters = filterTable[*egressOnlyGateway]{
+	"attachment.vpc-id": func(_ *world, g *egressOnlyGateway) []string { return one(g.VPCID) },
+}
 
 type describeEgressOnlyGatewaysInput struct {
 	IDs []string `wire:"EgressOnlyInternetGatewayId"`

@@ -20,6 +20,9 @@ type simulatePolicyInput struct {
 	ActionNames     []string
 	ResourceARNs    []string `wire:"ResourceArns"`
 	ContextEntries  []contextEntry
+	// Policies are added to the principal's. Boundaries are ignored, as all permissions boundaries are.
+	Policies   []string `wire:"PolicyInputList"`
+	Boundaries []string `wire:"PermissionsBoundaryPolicyInputList"`
 }
 
 type contextEntry struct {
@@ -63,6 +66,16 @@ func (w *world) simulatePolicy(in simulatePolicyInput) (simulatePolicyOutput, er
 			return simulatePolicyOutput{}, err
 		}
 	}
+	for _, document := range in.Policies {
+		added, err := parsePolicy([]byte(document))
+		if err != nil {
+			return simulatePolicyOutput{}, err
+		}
+		permissions = slices.Concat(permissions, added)
+	}
+	if err := w.checkSimulatedActions(in.ActionNames); err != nil {
+		return simulatePolicyOutput{}, err
+	}
 	context := map[string][]string{}
 	for _, e := range in.ContextEntries {
 		context[strings.ToLower(e.Name)] = e.Values
@@ -79,12 +92,23 @@ func (w *world) simulatePolicy(in simulatePolicyInput) (simulatePolicyOutput, er
 	return out, nil
 }
 
+// checkSimulatedActions applies [Traits.UnsimulatedActions].
+func (w *world) checkSimulatedActions(actions []string) error {
+	known := slices.DeleteFunc(slices.Clone(actions), func(action string) bool {
+		return slices.Contains(w.region.traits.UnsimulatedActions, action)
+	})
+	if len(known) > 0 && len(known) < len(actions) {
+		return refuse("InvalidInput", "These actions cannot be simulated together: %s", strings.Join(actions, ", "))
+	}
+	return nil
+}
+
 func (w *world) simulateRequest(permissions policy, q accessRequest) evaluationXML {
 	e := evaluationXML{Action: q.action, Resource: q.resource, Decision: "allowed"}
 	if len(w.region.traits.SCPs) > 0 {
 		e.Organizations = &organizationsXML{!w.hasSCP(SCPConditional)}
 	}
-	if w.hasSCP(SCPConditional) {
+	if w.hasSCP(SCPConditional) || slices.Contains(w.region.traits.UnmatchedActions, q.action) {
 		e.Decision = "implicitDeny"
 		return e
 	}

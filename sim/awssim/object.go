@@ -38,6 +38,9 @@ func (w *world) putObject(in s3Request) (s3Response, error) {
 	if err := checkACL(in.Header); err != nil {
 		return s3Response{}, err
 	}
+	if err := w.checkEncryptionHeader(in); err != nil {
+		return s3Response{}, err
+	}
 	old := b.Objects[in.Key]
 	if err := checkPutPreconditions(old, in.Header); err != nil {
 		return s3Response{}, err

@@ -205,7 +205,7 @@ func (s3XML) encodeError(requestID string, e *apiError) response {
 var acceptedHeaders = []string{
 	"x-amz-date", "x-amz-content-sha256", "x-amz-security-token", "x-amz-user-agent", "x-amz-decoded-content-length", "x-amz-trailer",
 	"x-amz-sdk-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-algorithm", "x-amz-request-payer", "x-amz-expected-bucket-owner", "x-amz-acl",
-	transitionMinimumHeader,
+	"x-amz-server-side-encryption", transitionMinimumHeader,
 }
 
 // findUnsupportedHeader returns a header that requests a feature that is not simulated, if there is one.

@@ -20,6 +20,8 @@ type target struct {
 	Streak int
 	// Mismatch is set if the last probe got a response with an unexpected status code.
 	Mismatch bool
+	// FailedAt is when the target last became unhealthy.
+	FailedAt time.Time
 }
 
 // targetState is the health of a target as the load balancer sees it.
@@ -247,6 +249,9 @@ func (w *world) targetCondition(g *targetGroup, t *target) targetConditionXML {
 	case targetInitial:
 		return targetConditionXML{"initial", "Elb.InitialHealthChecking", "Initial health checks in progress"}
 	case targetUnhealthy:
+		if w.keepsConnections(g, t) {
+			return targetConditionXML{"unhealthy.draining", "Target.FailedHealthChecks", "Health checks failed"}
+		}
 		if t.Mismatch {
 			return targetConditionXML{"unhealthy", "Target.ResponseCodeMismatch", "Health checks failed with an unexpected response code"}
 		}
@@ -254,6 +259,12 @@ func (w *world) targetCondition(g *targetGroup, t *target) targetConditionXML {
 	default:
 		return targetConditionXML{State: "healthy"}
 	}
+}
+
+// keepsConnections reports whether an unhealthy target is within the interval in which its group lets its connections last.
+func (w *world) keepsConnections(g *targetGroup, t *target) bool {
+	seconds, _ := strconv.Atoi(g.Attributes["target_health_state.unhealthy.draining_interval_seconds"]) // other groups have none
+	return w.now().Before(t.FailedAt.Add(w.scaled(time.Duration(seconds) * time.Second)))
 }
 
 // isZoneServed reports whether targets in a zone get traffic. They do if the load balancer has a node in that zone or uses

@@ -65,7 +65,11 @@ func (r *Region) probe(p targetRegistration) {
 		if !current {
 			return
 		}
+		before := t.State
 		t.observe(g.Check, result)
+		if before == targetHealthy && t.State == targetUnhealthy {
+			t.FailedAt = w.now()
+		}
 		r.probeAfter(time.Duration(g.Check.Interval)*time.Second, p)
 	})
 }

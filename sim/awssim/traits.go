@@ -23,6 +23,22 @@ type Traits struct {
 	ForeignBuckets []string
 	// ALBAddresses is the number of public addresses that AWS manages for Application Load Balancers. No quota applies to them.
 	ALBAddresses int
+	// EncryptsVolumes is EBS encryption by default: every new volume is encrypted, whatever its request says.
+	EncryptsVolumes bool
+	// DefaultEBSKey is the ID of the account's own KMS key for volumes that name none. Without it, they get the AWS managed key.
+	DefaultEBSKey string
+	// DiscardsFailedVolumes makes a new volume whose key cannot be used disappear. Otherwise it stays, in the state error.
+	DiscardsFailedVolumes bool
+	// AES256Buckets have a policy that denies each write which does not ask for that server-side encryption.
+	AES256Buckets []string
+	// IsOptInRegion makes the region's S3 endpoint refuse GetBucketLocation for a bucket in another region.
+	IsOptInRegion bool
+	// UnsimulatedActions are unknown to IAM's policy simulator, which refuses a request that mixes them with others.
+	UnsimulatedActions []string
+
+	// UnmatchedActions are those for which IAM's policy simulator takes no ARN, so that no statement matches. make e2e-aws finds out
+	// whether AWS has one.
+	UnmatchedActions []string
 
 	// It is unknown whether Auto Scaling has the remaining traits. make e2e-aws finds out.
 
@@ -118,6 +134,16 @@ func (w *world) checkBucketOwner(name string) error {
 		return refuseStatus(http.StatusForbidden, "AccessDenied", "Access Denied")
 	}
 	return nil
+}
+
+// checkEncryptionHeader applies [Traits.AES256Buckets].
+func (w *world) checkEncryptionHeader(in s3Request) error {
+	if !slices.Contains(w.region.traits.AES256Buckets, in.Bucket) || in.Header.Get("x-amz-server-side-encryption") == "AES256" {
+		return nil
+	}
+
+	who := w.region.principal(w.region.currentCall.KeyID)
+	return accessDeniedError("s3", who, "s3:PutObject", "arn:aws:s3:::"+in.Bucket+"/"+in.Key, "with an explicit deny in a resource-based policy")
 }
 
 // albAddresses returns the addresses for [Traits.ALBAddresses], in a range that is reserved for documentation (RFC 5737).

@@ -23,6 +23,7 @@ type volume struct {
 	Created    time.Time
 	Attachment *volumeAttachment
 	Changes    *volumeModification // the latest modification
+	Modified   []time.Time         // when each modification began
 }
 
 type volumeAttachment struct {
@@ -79,12 +80,12 @@ func (w *world) newVolume(in createVolumeInput) (*volume, error) {
 	if in.Size != nil {
 		v.Size = *in.Size
 	}
-	v.Encrypted = v.Encrypted || in.Encrypted != nil && *in.Encrypted
+	v.Encrypted = v.Encrypted || w.region.traits.EncryptsVolumes || in.Encrypted != nil && *in.Encrypted
 	if v.KMSKeyID != "" && !v.Encrypted {
 		return nil, refuse("InvalidParameterDependency", "The parameter KmsKeyId requires the parameter Encrypted to be set.")
 	}
 	if v.Encrypted && v.KMSKeyID == "" {
-		v.KMSKeyID = w.arn("kms", defaultKey)
+		v.KMSKeyID = w.defaultKeyARN()
 	}
 	if err := v.setPerformance(in.VolumeType, in.IOPS, in.Throughput); err != nil {
 		return nil, err
@@ -98,6 +99,9 @@ func (w *world) newVolume(in createVolumeInput) (*volume, error) {
 	w.after(volumeCreateDelay, func(w *world) {
 		if v, exists := w.Volumes[v.ID]; exists && v.State == "creating" {
 			v.State = finalState
+		}
+		if v.State == "error" && w.region.traits.DiscardsFailedVolumes {
+			w.removeVolume(v.ID)
 		}
 	})
 	return v, nil
@@ -114,9 +118,6 @@ func (w *world) applySnapshot(v *volume) error {
 	v.Size, v.Encrypted = s.Size, s.Encrypted
 	return nil
 }
-
-// defaultKey is the account's default KMS key for EBS. AWS uses it if the caller specifies no key.
-const defaultKey = "key/0eb50eb5-0000-4000-8000-000000000000"
 
 // volumeLimits holds the limits of a volume type: its size in GiB, its IOPS, and the ratio between them.
 type volumeLimits struct {
@@ -231,7 +232,7 @@ func (w *world) deleteVolume(in volumeIDInput) (successOutput, error) {
 	if v.Attachment != nil {
 		return successOutput{}, refuse("VolumeInUse", "Volume %s is currently attached to %s", v.ID, v.Attachment.InstanceID)
 	}
-	if v.State != "available" {
+	if v.State != "available" && v.State != "error" {
 		return successOutput{}, refuse("IncorrectState", "Volume %s is in the state %s", v.ID, v.State)
 	}
 	w.removeVolume(v.ID)

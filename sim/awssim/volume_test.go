@@ -72,7 +72,7 @@ func TestCreateVolumeEnforcesVolumeTypeLimits(t *testing.T) {
 	})
 }
 
-func TestVolumeCanBeResizedOncePerCooldown(t *testing.T) {
+func TestVolumeCanBeModifiedFourTimesADay(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := w.createVolume(t, "us-east-1a")
 	modify := func(size int32) callResult[*ec2.ModifyVolumeOutput] {
@@ -87,6 +87,7 @@ func TestVolumeCanBeResizedOncePerCooldown(t *testing.T) {
 	if *m.OriginalSize != 20 || *m.TargetSize != 40 || *m.TargetIops != 3000 || *m.TargetThroughput != 125 {
 		t.Errorf("modification = %+v, want 20 GiB to 40 GiB with unchanged IOPS and throughput", m)
 	}
+	modify(41).wantCode(t, "IncorrectModificationState")
 	for _, want := range []types.VolumeModificationState{types.VolumeModificationStateModifying, types.VolumeModificationStateOptimizing, types.VolumeModificationStateCompleted} {
 		if got := state(); got != want {
 			t.Errorf("state = %s, want %s", got, want)
@@ -96,8 +97,12 @@ func TestVolumeCanBeResizedOncePerCooldown(t *testing.T) {
 	if v := w.describeVolume(t, id); *v.Size != 40 {
 		t.Errorf("size = %d, want 40", *v.Size)
 	}
+	for _, size := range []int32{41, 42, 43} {
+		modify(size).must(t)
+		w.clock.Advance(3 * time.Hour)
+	}
 	modify(50).wantCode(t, "VolumeModificationRateExceeded")
-	w.clock.Advance(6 * time.Hour)
+	w.clock.Advance(15 * time.Hour)
 	modify(50).must(t)
 }
 

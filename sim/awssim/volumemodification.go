@@ -2,8 +2,11 @@ package awssim
 
 import "time"
 
-// modificationCooldown is how long AWS rejects a second modification of a volume.
-const modificationCooldown = 6 * time.Hour
+// AWS accepts maxModifications of a volume within any modificationPeriod (API reference, ModifyVolume).
+const (
+	maxModifications   = 4
+	modificationPeriod = 24 * time.Hour
+)
 
 // volumeModification is the latest modification of a volume. The volume's own fields have the new values from the start.
 type volumeModification struct {
@@ -49,6 +52,7 @@ func (w *world) modifyVolume(in modifyVolumeInput) (modifyVolumeOutput, error) {
 	}
 	v.Changes = &volumeModification{State: "modifying", Original: v.settings(), Target: target, Start: w.now()}
 	v.Type, v.Size, v.IOPS, v.Throughput = target.Type, target.Size, target.IOPS, target.Throughput
+	v.Modified = append(v.Modified, w.now())
 	w.advanceModification(v.ID, v.Changes.Start)
 	return modifyVolumeOutput{newVolumeModificationXML(v)}, nil
 }
@@ -56,9 +60,11 @@ func (w *world) modifyVolume(in modifyVolumeInput) (modifyVolumeOutput, error) {
 // modifiedSettings validates a modification and returns the resulting settings. Omitted settings keep their values, except
 // that a new type resets IOPS and throughput to its defaults.
 func (w *world) modifiedSettings(v *volume, in modifyVolumeInput) (volumeSettings, error) {
-	if v.Changes != nil && w.now().Before(v.Changes.Start.Add(w.scaled(modificationCooldown))) {
-		return volumeSettings{}, refuse("VolumeModificationRateExceeded",
-			"You've reached the maximum modification rate per volume limit. Wait at least 6 hours between modifications per EBS volume.")
+	if v.Changes != nil && v.Changes.State != "completed" {
+		return volumeSettings{}, refuse("IncorrectModificationState", "The last modification of %s is %s", v.ID, v.Changes.State)
+	}
+	if oldest := len(v.Modified) - maxModifications; oldest >= 0 && w.now().Before(v.Modified[oldest].Add(w.scaled(modificationPeriod))) {
+		return volumeSettings{}, refuse("VolumeModificationRateExceeded", "%s has been modified too often in the last 24 hours", v.ID)
 	}
 	if in.Size != nil && *in.Size < v.Size {
 		return volumeSettings{}, refuse("InvalidParameterValue", "New size cannot be smaller than existing size")

@@ -35,11 +35,13 @@ type Faults struct {
 	Quotas map[string]int64 `json:"quotas"`
 	Stale  metav1.Duration  `json:"stale"` // how stale reads are, in simulated time
 	// These are the fields of [awssim.Traits].
-	IAMLag         metav1.Duration `json:"iamLag"`
-	InterfaceLag   metav1.Duration `json:"interfaceLag"`
-	SCPs           []string        `json:"scps"`
-	ForeignBuckets []string        `json:"foreignBuckets"`
-	ALBAddresses   int             `json:"albAddresses"`
+	IAMLag          metav1.Duration `json:"iamLag"`
+	InterfaceLag    metav1.Duration `json:"interfaceLag"`
+	SCPs            []string        `json:"scps"`
+	ForeignBuckets  []string        `json:"foreignBuckets"`
+	ALBAddresses    int             `json:"albAddresses"`
+	EncryptsVolumes bool            `json:"encryptsVolumes"`
+	DefaultEBSKey   string          `json:"defaultEBSKey"`
 	// Faults has the faults of nodes, pods and addons. Their JSON keys are at the same level as the others.
 	kubesim.Faults
 	// Catalog has newer images and instance types. Its JSON keys are also at the top level.
@@ -85,6 +87,7 @@ func (f *Faults) validate(zones []string) error {
 
 func (f *Faults) traits() awssim.Traits {
 	t := awssim.Traits{IAMLag: f.IAMLag.Duration, InterfaceLag: f.InterfaceLag.Duration, ForeignBuckets: f.ForeignBuckets, ALBAddresses: f.ALBAddresses}
+	t.EncryptsVolumes, t.DefaultEBSKey = f.EncryptsVolumes, f.DefaultEBSKey
 	for _, policy := range f.SCPs {
 		t.SCPs = append(t.SCPs, awssim.SCP(policy))
 	}

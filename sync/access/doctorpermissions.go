@@ -37,13 +37,19 @@ func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 		return found
 	}
 
-	writes, err := preflight.CheckRole(ctx, d.aws.reader, preflight.Input{
+	in := preflight.Input{
 		Cluster: cluster.Name,
 		Region:  cluster.Region,
 		Want:    cluster.Topology,
 		Have:    state,
-	}, cluster.Policy.Lifecycles)
+	}
+	found = append(found, d.checkVolumeKeys(ctx, in)...)
+
+	writes, err := preflight.CheckRole(ctx, d.aws.reader, in, cluster.Policy.Lifecycles)
 	if err != nil {
+		if len(writes.Problems)+len(writes.Warnings) > 0 {
+			found = append(found, reportWrites(writes)...)
+		}
 		return append(found, newFinding(findings.Warning,
 			"IAM's policy simulator cannot tell what this role may change: "+awscall.Explain(err),
 			adviseIfDenied(err, "allow iam:SimulatePrincipalPolicy, or a missing permission shows only when a change needs it"))...)

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,7 +15,10 @@ const goldenPolicies = "testdata/iam-policy.golden"
 
 func runIAMPolicy(t *testing.T, use string) string {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "quorate", "iam-policy", use, "../../examples/ha.example.com", "--account", "123456789012").Output()
+	cmd := exec.CommandContext(t.Context(), "quorate", "iam-policy", use, "../../examples/ha.example.com", "--account", "123456789012")
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "AWS_") }),
+		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull) // ask no real account
+	out, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)
 	}

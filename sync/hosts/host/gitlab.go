@@ -130,6 +130,10 @@ func (h *gitLab) listPullRequests(ctx context.Context, page int) ([]PullRequest,
 	return convertAll(items, convertGitLabMergeRequest), nextGitLabPage(resp, page, len(items)), nil
 }
 
+// gitLabQuietPeriod is how long after updated_at a new comment may leave that time as it is, and so go unnoticed. It is the minute of
+// ThrottledTouch in GitLab's source, and another for the difference between the clocks.
+const gitLabQuietPeriod = 2 * time.Minute
+
 func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	pr := PullRequest{
 		Number:  int(mr.IID),
@@ -146,6 +150,9 @@ func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	}
 	if mr.UpdatedAt != nil {
 		pr.Updated = *mr.UpdatedAt
+	}
+	if mr.State == "opened" && time.Since(pr.Updated) < gitLabQuietPeriod {
+		pr.Updated = time.Now() // it may have been, for all that GitLab tells
 	}
 	if pr.Merged && mr.MergedAt != nil {
 		pr.MergedAt = *mr.MergedAt
@@ -313,7 +320,7 @@ func (h *gitLab) listTeamMembers(ctx context.Context, team string, page int) ([]
 }
 
 // listReviews returns all approvals as one page. GitLab attaches approvals to a merge request rather than to a commit, so
-// Commit is the head at the time of the approval. It is empty if GitLab does not report that time.
+// Commit is the head at the time of the approval. It is empty if that time is unknown, and there has been another head.
 func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int, error) {
 	approvals, _, err := h.client.MergeRequestApprovals.GetConfiguration(h.path, int64(number), gitlab.WithContext(ctx))
 	if err != nil {
@@ -328,13 +335,23 @@ func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int,
 		return nil, 0, err
 	}
 
+	noted, err := h.findApprovalNotes(ctx, number, approvals.ApprovedBy)
+	if err != nil {
+		return nil, 0, err
+	}
+
 	reviews := convertAll(approvals.ApprovedBy, func(approval *gitlab.MergeRequestApproverUser) Review {
 		if approval.User == nil {
 			return Review{}
 		}
-		review := Review{Author: approval.User.Username, Approved: true}
+
+		review := Review{Author: approval.User.Username, Approved: true, At: noted[approval.User.Username]}
 		if approval.ApprovedAt != nil {
 			review.At = *approval.ApprovedAt
+		}
+		if review.At.IsZero() {
+			review.Commit = findOnlyHead(versions)
+		} else {
 			review.Commit = headAt(versions, review.At)
 		}
 		return review

@@ -43,6 +43,16 @@ func TestFindPipeline(t *testing.T) {
 			want:         commitstatus.Pipeline{MergeRequest: 7, Ref: "topic"},
 		},
 		{
+			name:         "the pipeline of a merge train is joined on its own commit",
+			headPipeline: `{"id": 3, "sha": "merge", "ref": "refs/merge-requests/7/train"}`,
+			want:         commitstatus.Pipeline{MergeRequest: 7, ID: 3, Ref: "refs/merge-requests/7/train", Commit: "merge"},
+		},
+		{
+			name:         "the merge train of an earlier head is left alone",
+			headPipeline: `{"id": 3, "sha": "stale", "ref": "refs/merge-requests/7/train"}`,
+			want:         commitstatus.Pipeline{MergeRequest: 7, Ref: "topic"},
+		},
+		{
 			name:         "neither the pipeline in a fork nor the name of its branch is used",
 			fork:         true,
 			headPipeline: `{"id": 3, "sha": "TIP", "ref": "topic", "project_id": 6}`,

@@ -236,11 +236,12 @@ func (h *gitLab) canJoinHeadPipeline(ctx context.Context, mr *gitlab.MergeReques
 	if isFork && pipeline.ProjectID != mr.TargetProjectID {
 		return false, nil
 	}
-	if pipeline.Ref != fmt.Sprintf("refs/merge-requests/%d/merge", mr.IID) {
+	refs := fmt.Sprintf("refs/merge-requests/%d/", mr.IID)
+	if pipeline.Ref != refs+"merge" && pipeline.Ref != refs+"train" {
 		return pipeline.SHA == mr.SHA, nil
 	}
 
-	// This is a merged results pipeline. Only the parents of its commit tell which head it is for.
+	// This is the pipeline of merged results or of a merge train. Only the parents of its commit tell which head it is for.
 	merge, _, err := h.client.Commits.GetCommit(h.path, pipeline.SHA, nil, gitlab.WithContext(ctx))
 	if err != nil {
 		return false, err

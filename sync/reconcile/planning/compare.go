@@ -53,6 +53,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft) error {
 
 	policy := planned.diffPolicy(target)
 	policy.Lifecycles = lifecycles
+	policy.NeverEncrypted = target.Cluster.FindNeverEncrypted()
 	if policy.UnlaunchedUpgrade, err = upgradepath.IsUnlaunched(ctx, p.Observer.AWS, want, target.state); err != nil {
 		return err
 	}

@@ -74,15 +74,18 @@ func (r Restorer) buildRestore(
 		next.Backups = append(next.Backups, backup)
 	}
 
-	// This failure is certain. It is therefore no part of the preflight, which a user can override.
+	// These failures are certain. They are therefore no part of the preflight, which a user can override.
+	if image := in.Cluster.CustomEtcdImage(); image != "" {
+		return restore.Restore{}, condition.Of(condition.RestoreCustomImage, "image", image), nil
+	}
 	if why := restore.FindLostMajority(in.Want, in.Unlaunchable); why.IsSet() {
 		return restore.Restore{}, why, nil
 	}
 	return next, condition.Condition{}, nil
 }
 
-// Preflight checks that a restore can finish: a majority of the control-plane groups can launch with new volumes, and etcd-manager
-// can restore the backups. A problem in a minority of the zones is only a warning. The zero restore has no findings.
+// Preflight checks that a restore can finish: a majority of the control-plane groups can be stopped and launch with new volumes, and
+// etcd-manager can restore the backups. A problem in a minority of the zones is only a warning. The zero restore has no findings.
 func (r Restorer) Preflight(
 	ctx context.Context, cluster desired.Cluster, observed actual.State, next restore.Restore,
 ) (preflight.Findings, error) {
@@ -94,11 +97,12 @@ func (r Restorer) Preflight(
 	problems := map[topology.Ref]condition.Condition{}
 	for _, group := range topology.ControlPlaneGroups(cluster.Topology) {
 		launch, err := r.CheckChanges(ctx, preflight.Input{
-			Cluster: cluster.Name,
-			Region:  cluster.Region,
-			Changes: listLaunchChanges(cluster.Topology, group, next.Volumes),
-			Want:    cluster.Topology,
-			Have:    observed,
+			Cluster:   cluster.Name,
+			Region:    cluster.Region,
+			Changes:   listLaunchChanges(cluster.Topology, group, next.Volumes),
+			Want:      cluster.Topology,
+			Have:      observed,
+			Restarted: group,
 		})
 		if err != nil {
 			return preflight.Findings{}, fmt.Errorf("check whether %s can launch: %w", group.Ref(), err)
@@ -152,6 +156,10 @@ type SeparateInput struct {
 // Separate lets the requested restore start without the rest of the plan, if the control plane can start again as it is. It then
 // sets state.Alone. The caller has checked [restore.Restore.CanRunAlone].
 func (r Restorer) Separate(ctx context.Context, in SeparateInput, state *restore.State) error {
+	if in.Cluster.StoredEtcdImage() != "" {
+		return nil // the nodes would boot with the image that the rest of the plan removes
+	}
+
 	cluster := in.Cluster
 	cluster.Topology = in.Observed.Topology
 	asFound := state.Next.AsFound(cluster.Topology, cluster.ConfigBase)
