@@ -128,6 +128,9 @@ soak_histories() {
 # compare the audit log's authors with git's in SEEDS (500) generated Git histories, from FIRST (1) on
 soak_git-histories() { verbose='' long_test -run='^TestGeneratedHistories' ./sync/git/changelog -args -seeds "${SEEDS:-500}" -first "${FIRST:-1}"; }
 
+# merge and push in SEEDS (300) generated sequences, from FIRST (1) on, and check that exactly what lacks approvals is held
+soak_merges() { verbose='' long_test -run='^TestGeneratedMerges' ./sync/review -args -seeds "${SEEDS:-300}" -first "${FIRST:-1}"; }
+
 # kill the service at DEATHS (all) AWS calls of each scenario, and simulate three days of autoscaling
 soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconcile -args -deaths "${DEATHS:-1000000}" -days 3; }
 

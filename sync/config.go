@@ -89,6 +89,8 @@ func (c RepositoryConfig) branch() string { return cmp.Or(c.Git.Branch, "main") 
 type PullRequestConfig struct {
 	// PlanForks plans pull requests from forks without waiting for a /quorate plan comment.
 	PlanForks bool
+	// WithoutSandbox plans the other pull requests even if kops cannot be confined.
+	WithoutSandbox bool
 	// Role and Roles replace those of [Config.Access] for these plans.
 	Role  string
 	Roles map[string]string

@@ -195,6 +195,7 @@ type idleSubscriber struct{}
 func (idleSubscriber) onPoll(string, error)                                        {}
 func (idleSubscriber) onVerdict(context.Context, headVerdict)                      {}
 func (idleSubscriber) onHead(gitrepo.Commit, map[string]manifests.Unit, []string)  {}
+func (idleSubscriber) onBaseline()                                                 {}
 func (idleSubscriber) onRemoved(string)                                            {}
 func (idleSubscriber) onResult(schedule.Reason, desired.Cluster, reconcile.Result) {}
 

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/batch"
@@ -62,6 +63,9 @@ type repository struct {
 	reviews      *review.Service
 	proposals    *proposals.Planner
 	upgradeSteps *proposals.UpgradeSteps
+
+	// descendants has, for the commits that [gitSource.IsInHistory] has found, the last head that had them.
+	descendants sync.Map
 
 	// controller points to nil until the repository runs. runContext then ends with the term; it is for work that outlives the poll
 	// or the reconcile that starts it.
@@ -361,6 +365,7 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 		Rollouts:        review.Rollouts{Tracker: r.rollouts.Tracker, FindPullRequests: r.rollouts.FindPullRequests, Status: s.board.Status},
 		PlanForks:       cfg.PlanForks,
 		NoSandbox:       sandbox.Check(),
+		WithoutSandbox:  cfg.WithoutSandbox,
 		MaxAge:          cfg.MaxAge,
 		Poll:            s.cfg.Schedule.Poll,
 		MaxClusters:     cfg.MaxClusters,

@@ -189,7 +189,8 @@ func (s *Service) serve(ctx context.Context) error {
 	defer unlock()
 
 	if err := sandbox.Check(); err != nil {
-		s.log.Warn("the sandbox for kops is not enforced, so pull requests from forks are not planned", "reason", err)
+		s.log.Warn("the sandbox for kops is not enforced, so no pull request is planned without --plan-without-sandbox, and no fork",
+			"reason", err)
 	}
 
 	stopWebhookServer, err := s.startWebhookServer(ctx, &s.elector.Webhooks)

@@ -61,7 +61,11 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 			env := &testEnv{}
 			env.branch.push("a", map[string]string{"east/prod": manifestNamed(cluster), c.folder: c.manifest})
 			east := newShard(t, env, "east")
-			east.poller.acceptCommit(t.Context(), env.branch.head, book)
+			head, err := east.poller.readAuthorized(t.Context(), env.branch.head.Hash, book)
+			if err != nil {
+				t.Fatal(err)
+			}
+			east.poller.acceptCommit(t.Context(), env.branch.head, head)
 			got := east.cfg.Promotion.Decide(promotion.Request{
 				Cluster:    cluster,
 				Digest:     east.set.clusters[cluster].want.SpecDigest,

@@ -71,6 +71,23 @@ func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 	return &condition.WaitError{Reason: reason, Idle: true}
 }
 
+// IsInHistory asks the mirror. An error counts as a force push, which only makes a destructive plan wait.
+func (s gitSource) IsInHistory(commit, older string) bool {
+	// older may be years back, so the search ends at the last commit that is known to have it.
+	if known, found := s.repo.descendants.Load(older); found {
+		if isLater, _ := s.repo.git.IsDescendant(commit, known.(string)); isLater {
+			s.repo.descendants.Store(older, commit)
+			return true
+		}
+	}
+
+	isLater, _ := s.repo.git.IsDescendant(commit, older)
+	if isLater {
+		s.repo.descendants.Store(older, commit)
+	}
+	return isLater
+}
+
 // HealthChecks returns the health checks that quorate.yaml defines for the cluster.
 func (s gitSource) HealthChecks(c desired.Cluster) (rules.HealthChecks, error) {
 	return s.repo.promotion.CurrentRulebook().HealthChecks(c.File)

@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -46,6 +47,9 @@ each halt to standard error; --log-level warn leaves out the writes.
 Answering yes, or --yes, confirms a first plan. A restore, the retry of a halted
 rollout and the correction of reported drift each need the ID that the plan
 prints, in --confirm or in quorate.dev/confirm.
+
+It obeys the freezes, windows, order and limits in the nearest quorate.yaml. If
+one holds a plan back, it fails, and prints an ID that passes them.
 
 If a service manages the cluster, the command waits until that is idle, and its
 changes reach the audit log. A clone that lacks the service's commit, and a
@@ -75,6 +79,7 @@ for the time given by --progress-deadline.`, exitOK, exitFailure),
 			return err
 		}
 
+		sortByEnvironment(clusters)
 		var changes []localChange
 		for _, cluster := range clusters {
 			changes = append(changes, newLocalChange(cmd, runner.service.Access(), cluster))
@@ -128,6 +133,8 @@ type applier struct {
 
 	// audit records the changes to the current cluster.
 	audit *recording.CommandLog
+	// healthySince has the clusters that the command is done with.
+	healthySince map[string]time.Time
 	// progress is the display of the current call of converge.
 	progress *progress
 	// sawWorkerRemoval is set once a plan has had a worker to remove.
@@ -147,6 +154,7 @@ func newApplier(cmd *cobra.Command, opts applyOptions, accessConfig access.Confi
 		cmd:          cmd,
 		log:          &logOutput{w: cmd.ErrOrStderr()},
 		prompt:       newPrompter(cmd),
+		healthySince: map[string]time.Time{},
 	}
 	log, err := cli.NewLoggerTo(cmd, a.log)
 	if err != nil {
@@ -193,20 +201,24 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, warnings
 		return err
 	}
 
-	agreed, err := a.confirmPlan(ctx, planned)
+	source, err := readLocalRules(ctx, cluster, a.healthySince)
 	if err != nil {
 		return err
 	}
-	if !agreed {
-		return nil
+	if planned.Drift != nil && planned.Drift.PreviouslyApplied {
+		source.earlier = nil // a correction of drift is no change to promote
+	}
+
+	if agreed, err := a.confirmPlan(ctx, planned); err != nil || !agreed {
+		return err
 	}
 
 	return change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
-		a.audit = log
+		a.audit, source.CommandLog = log, log
 		if err := change.releaseHold(ctx, log); err != nil {
 			return err
 		}
-		return a.converge(ctx, session, cluster)
+		return a.converge(ctx, session, cluster, source)
 	})
 }
 
@@ -266,7 +278,7 @@ func (a *applier) printAllowedPlan(planned planning.Planned, warnings []desired.
 }
 
 // converge reconciles with a progress display, and prints the result.
-func (a *applier) converge(ctx context.Context, session *sync.Session, cluster desired.Cluster) error {
+func (a *applier) converge(ctx context.Context, session *sync.Session, cluster desired.Cluster, source reconcile.Source) error {
 	a.progress = newProgress(a.cmd.OutOrStdout(), isTerminal(a.cmd.OutOrStdout()))
 
 	// A log line would tear the progress bar if both were written to the terminal independently.
@@ -274,7 +286,7 @@ func (a *applier) converge(ctx context.Context, session *sync.Session, cluster d
 		a.log.redirect(a.progress.screen)
 	}
 
-	result, err := a.reconcileUntilDone(ctx, session, cluster)
+	result, err := a.reconcileUntilDone(ctx, session, cluster, source)
 	a.log.redirect(a.cmd.ErrOrStderr())
 	a.progress.stop()
 
@@ -288,17 +300,24 @@ func (a *applier) converge(ctx context.Context, session *sync.Session, cluster d
 		a.giveBack(ctx, session, cluster)
 		return err
 	}
+
+	a.healthySince[cluster.Name] = time.Now()
+	if drift := result.Planned.Drift; drift != nil && !drift.DoneAt.IsZero() {
+		a.healthySince[cluster.Name] = drift.DoneAt
+	}
 	a.printSuccess(result.Planned)
 	return nil
 }
 
 // reconcileUntilDone reconciles until the manifests are applied, the work stops, or there is no progress for progressDeadline. It
 // returns the last result even with an error, because that says what was done.
-func (a *applier) reconcileUntilDone(ctx context.Context, session *sync.Session, cluster desired.Cluster) (reconcile.Result, error) {
+func (a *applier) reconcileUntilDone(
+	ctx context.Context, session *sync.Session, cluster desired.Cluster, source reconcile.Source,
+) (reconcile.Result, error) {
 	began := time.Now()
 	for {
 		reconcileBegan := time.Now()
-		result := session.Reconcile(ctx, cluster, cluster.Digest, a.audit)
+		result := session.Reconcile(ctx, cluster, cluster.Digest, source)
 		a.audit.RecordReconcile(ctx, cluster, result, reconcileBegan)
 
 		report := result.Report
@@ -375,6 +394,9 @@ func describeStop(result reconcile.Result) error {
 	switch {
 	case result.Status.Sync == status.Paused:
 		return fmt.Errorf("stopped: %s", result.Status.SyncReason())
+	case result.Verdict != nil && result.Verdict.Reason.Override != "":
+		message := "stopped by " + rules.File + ": " + result.Verdict.Reason.Cause()
+		return errorWithHint(message, "If it is urgent, add --confirm "+result.Verdict.Reason.Override)
 	case result.Report.State() == apply.Failed:
 		return errorWithHint(result.Report.Reason(), result.Planned.OverrideHint())
 	}

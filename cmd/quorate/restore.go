@@ -260,7 +260,7 @@ func (r *restoreRun) followRestore(ctx context.Context, id string) error {
 			if err := r.change.checkServiceCommit(ctx); err != nil {
 				return err
 			}
-			return r.converge(ctx, session, r.cluster)
+			return r.converge(ctx, session, r.cluster, r.audit)
 		}
 		if !errors.Is(leaseErr, lease.ErrHeld) {
 			return explainAWSError(leaseErr)

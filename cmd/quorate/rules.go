@@ -50,18 +50,8 @@ func manifestsBelow(folder string, clusters []desired.Cluster) map[string]string
 // findFreeze returns why a service would start no change to the cluster of a manifest now, if a freeze is the reason. Otherwise it
 // returns zero, also if the rules cannot be read: quorate validate reports that.
 func findFreeze(manifest string, now time.Time) condition.Condition {
-	absolute, err := filepath.Abs(manifest)
-	if err != nil {
-		return condition.Condition{}
-	}
-
-	nearest, _ := findNearestRules(absolute)
-	path, err := filepath.Rel(nearest.folder, absolute)
-	if err != nil {
-		return condition.Condition{}
-	}
-
-	why := nearest.DecideOnTime(filepath.ToSlash(path), now).Reason
+	nearest, _ := findNearestRules(manifest)
+	why := nearest.DecideOnTime(nearest.relativePath(manifest), now).Reason
 	if !why.Is(condition.EnvironmentFrozen) {
 		return condition.Condition{}
 	}

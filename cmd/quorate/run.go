@@ -183,6 +183,8 @@ func addPullRequestFlags(cmd *cobra.Command, cfg *sync.PullRequestConfig) {
 		f.BoolVar(&cfg.PlanForks, "plan-forks", false,
 			"plan pull requests from forks automatically; "+
 				"otherwise they are only validated until a user with write access comments /quorate plan")
+		f.BoolVar(&cfg.WithoutSandbox, "plan-without-sandbox", false,
+			"plan pull requests even if the kernel cannot confine kops, which lets their authors read the service's files")
 		f.StringVar(&cfg.Role, "plan-role-arn", "",
 			"IAM role to assume when planning pull requests, such as a read-only one (default --role-arn)")
 		f.StringToStringVar(&cfg.Roles, "plan-cluster-role-arn", nil,

@@ -3,6 +3,7 @@ package manifest
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -57,13 +58,36 @@ func (e Edit) Leaves(children Children) (leaves []Edit) {
 	return leaves
 }
 
-// Edits returns the fields that differ between two versions of a cluster's manifests. Each path begins with the document.
-func Edits(before, after Set) []Edit {
-	return Edit{Old: Parse(before).asMap(), New: Parse(after).asMap()}.Leaves(Fields)
+// Apply returns a copy of value with the edit, which must be one by [Fields]. It returns value itself if that lacks the old value.
+func (e Edit) Apply(value any) any {
+	if len(e.Path) == 0 {
+		if reflect.DeepEqual(value, e.Old) {
+			return e.New
+		}
+		return value
+	}
+
+	fields, isMap := Fields(value)
+	if !isMap && value != nil {
+		return value
+	}
+
+	edited := map[string]any{}
+	maps.Copy(edited, fields)
+	edited[e.Path[0]] = Edit{Path: e.Path[1:], Old: e.Old, New: e.New}.Apply(fields[e.Path[0]])
+	if edited[e.Path[0]] == nil {
+		delete(edited, e.Path[0])
+	}
+	return edited
 }
 
-// asMap returns all documents under keys that do not collide.
-func (m Parsed) asMap() map[string]any {
+// Edits returns the fields that differ between two versions of a cluster's manifests. Each path begins with the document.
+func Edits(before, after Set) []Edit {
+	return Edit{Old: Parse(before).AsMap(), New: Parse(after).AsMap()}.Leaves(Fields)
+}
+
+// AsMap returns all documents under keys that do not collide.
+func (m Parsed) AsMap() map[string]any {
 	all := map[string]any{KindCluster: m.Cluster}
 	for name, group := range m.Groups {
 		all[KindGroup+" "+name] = group

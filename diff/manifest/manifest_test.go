@@ -9,7 +9,7 @@ import (
 
 func TestTheDigestOfEditsHasTheirValuesAndNothingElse(t *testing.T) {
 	digest := func(before, after string) string {
-		return manifest.DigestEdits(manifest.Set{Documents: []string{difftest.WithSpec(t, difftest.SecuredCluster, before)}}, manifest.Set{Documents: []string{difftest.WithSpec(t, difftest.SecuredCluster, after)}})
+		return manifest.Digest(manifest.Edits(manifest.Set{Documents: []string{difftest.WithSpec(t, difftest.SecuredCluster, before)}}, manifest.Set{Documents: []string{difftest.WithSpec(t, difftest.SecuredCluster, after)}})...)
 	}
 	approved := digest("channel: a", "channel: a, kubeAPIServer: {oidcClientSecret: one}")
 

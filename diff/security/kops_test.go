@@ -183,7 +183,7 @@ func TestDurationThatAddsAContainerIsAFinding(t *testing.T) {
 	}
 
 	var got []string
-	for _, finding := range Classify(manifest.Parsed{}, manifest.Parse(manifest.Set{Documents: []string{result.Files["config"]}}), nil) {
+	for _, finding := range Classify(manifest.Parsed{}, manifest.Parse(manifest.Set{Documents: []string{result.Files["config"]}})) {
 		got = append(got, finding.Category+": "+finding.Summary)
 	}
 

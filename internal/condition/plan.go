@@ -383,6 +383,13 @@ var (
 		remedy:      "keep the label, or set quorate.dev/confirm: {confirm}",
 		explanation: "The change takes a label from the last node that a running workload selects.",
 	})
+
+	CommitDropped = CodeRiskUnconfirmed.define("CommitDropped", message{
+		actor:       Author,
+		text:        "the branch has lost commit {commit}, and the plan deletes {what}; {do}",
+		remedy:      "push that commit again, or set quorate.dev/confirm: {confirm}",
+		explanation: "A force push from an old clone drops what colleagues have merged since, and would delete what they have added.",
+	})
 )
 
 // The code PlanUnconfirmed, and its message.

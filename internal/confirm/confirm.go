@@ -39,6 +39,7 @@ const (
 	Overwrite       Action = "overwrite"  // restore etcd although it has quorum
 	OverrideRules   Action = "now"        // apply a plan without waiting for a window, a freeze or an earlier environment
 	ApplyStale      Action = "stale"      // let a command apply manifests that lack the commit of the cluster's service
+	ApplyRewritten  Action = "rewritten"  // delete resources although the branch has lost the commit that asked for them
 	ApplyUnapproved Action = "unapproved" // let a service apply a commit that lacks its approvals; never read from Git
 )
 

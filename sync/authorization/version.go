@@ -2,6 +2,7 @@ package authorization
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/manifest"
@@ -47,6 +48,13 @@ func (v Version) manifests() manifest.Set {
 		return manifest.Set{}
 	}
 	return manifest.Set{Documents: v.Cluster.Documents(), Annotations: v.Cluster.Annotations()}
+}
+
+// fields returns the value to which the paths of [ListEdits] lead.
+func (v Version) fields() map[string]any {
+	all := manifest.Parse(v.manifests()).AsMap()
+	maps.Copy(all, v.otherFields())
+	return all
 }
 
 func (v Version) otherFields() map[string]any {

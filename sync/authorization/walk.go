@@ -56,16 +56,34 @@ type walk struct {
 	// reached has the indexes of the authorised points.
 	reached []int
 	entry   Entry
-	credit  credit
+	// credits are the differences that have passed since the last authorised point, oldest first.
+	credits []credit
 }
 
-// A credit has the merges that passed by themselves, behind one that did not. Say Ann's approved upgrade is merged just after Eve's
-// push. Once that push is reverted, all that is left is the upgrade, and it must not need its approvals again.
+// A credit is a merge that has passed by itself, behind one that did not. Say Ann's approved upgrade is merged just after Eve's push.
+// Once that push is reverted, all that is left is the upgrade, and it must not need its approvals again.
 type credit struct {
-	// edits are the digests of their edits, and subjects what was approved in the pull requests.
-	edits    []string
+	// to is the index of the point at which it ends.
+	to    int
+	edits []manifest.Edit
+	// subjects are what was approved, and pulls where.
 	subjects []rules.Subject
 	pulls    []int
+}
+
+// redeem returns the pull requests of the credits, if they add up to the difference between two versions, and cover its risks.
+func (w *walk) redeem(before, after Version, subjects []rules.Subject) (pulls []int, isCovered bool) {
+	var replayed any = before.fields()
+	for _, earned := range w.credits {
+		for _, edit := range earned.edits {
+			replayed = edit.Apply(replayed)
+		}
+		subjects = lists.Subtract(subjects, earned.subjects)
+		pulls = append(pulls, earned.pulls...)
+	}
+
+	remaining := manifest.Edit{Old: replayed, New: after.fields()}.Leaves(manifest.Fields)
+	return pulls, len(subjects) == 0 && len(remaining) == 0
 }
 
 // walk returns the last authorised version on the way to wanted. A version is authorised if the difference from an authorised one
@@ -127,18 +145,18 @@ func (w *walk) reach(ctx context.Context, to int) (why refusal) {
 			w.entry = Entry{Commit: w.points[to].commit, Identity: w.points[to].identity(), Used: append(w.entry.Used, judged.pulls...)}
 		}
 		w.reached = append(w.reached, to)
-		w.credit = credit{}
+		w.credits = nil
 		return refusal{}
 	}
 
-	if !slices.Contains(w.reached, to-1) {
-		alone := w.judge(ctx, to-1, to)
-		if !alone.isSet() {
-			w.credit.edits = append(w.credit.edits, alone.edits...)
-			w.credit.subjects = append(w.credit.subjects, alone.subjects...)
-			w.credit.pulls = append(w.credit.pulls, alone.pulls...)
-		}
+	// A rebase adds several commits, which pass only together.
+	for from := to - 1; from > w.reached[len(w.reached)-1] && to-from <= maxRebased; from-- {
+		alone := w.judge(ctx, from, to)
 		why.err = cmp.Or(why.err, alone.err)
+		if !alone.isSet() {
+			w.credits = append(slices.DeleteFunc(w.credits, func(earned credit) bool { return earned.to > from }), alone.credit)
+			break
+		}
 	}
 	return why
 }
@@ -175,19 +193,16 @@ func (w *walk) judge(ctx context.Context, from, to int) verdict {
 		return refused("", err)
 	}
 
-	var passed verdict
-	for _, edit := range edits {
-		passed.edits = append(passed.edits, manifest.Digest(edit))
-	}
+	passed := verdict{credit: credit{to: to, edits: edits}}
 	for _, need := range slices.Concat(query.Needs, query.MayNeed) {
 		passed.subjects = append(passed.subjects, need.Subject)
 	}
 
-	switch {
-	case len(passed.subjects) == 0:
+	if len(passed.subjects) == 0 {
 		return passed
-	case len(lists.Subtract(passed.edits, w.credit.edits)) == 0 && len(lists.Subtract(passed.subjects, w.credit.subjects)) == 0:
-		passed.pulls = w.credit.pulls
+	}
+	if pulls, isCovered := w.redeem(before.Version, after.Version, passed.subjects); isCovered && slices.Contains(w.reached, from) {
+		passed.pulls = pulls
 		return passed
 	}
 

@@ -54,10 +54,13 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 
 	// The rules count a cluster as busy once they allow its plan, so they are asked last.
 	result.Verdict = requireConfirmation(req.Source, planned)
+	if result.Verdict == nil {
+		result.Verdict = run.checkHistory(planned)
+	}
 	switch {
 	case result.Verdict == nil:
 		result.Err = run.enforceRules(ctx, &result)
-	case result.Verdict.Reason.Is(condition.DriftConflict, condition.WorkloadsStranded):
+	case result.Verdict.Reason.Is(sparesGrowth...):
 		result.growth = run.findGrowth(planned, result.Verdict)
 	}
 

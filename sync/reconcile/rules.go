@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/promotion"
@@ -42,6 +43,26 @@ func requireConfirmation(source Source, planned planning.Planned) *rules.Verdict
 	}
 	return nil
 }
+
+// checkHistory returns a verdict that blocks a destructive plan after a force push until that is confirmed, and otherwise nil.
+func (run reconcileRun) checkHistory(planned planning.Planned) *rules.Verdict {
+	last := planned.Accepted.Service
+	if last.Digest == run.Cluster.Digest || !run.hasLost(last) {
+		return nil
+	}
+	if why := planned.ConfirmRewrite(); why.IsSet() {
+		return &rules.Verdict{Answer: rules.Refuse, Reason: why}
+	}
+	return nil
+}
+
+// hasLost reports whether the history of the reconcile's commit lacks an earlier one of the service.
+func (run reconcileRun) hasLost(last desired.Revision) bool {
+	return last.Commit != "" && run.Commit != "" && !run.Source.IsInHistory(run.Commit, last.Commit)
+}
+
+// sparesGrowth are the missing confirmations that do not keep workers from being added.
+var sparesGrowth = []condition.MessageID{condition.DriftConflict, condition.WorkloadsStranded, condition.CommitDropped}
 
 // enforceRules sets the result's verdict, and lets added capacity, a revert or a restore go ahead of a plan that is blocked. If a user
 // can override the verdict, it adds the ID for that.
@@ -94,7 +115,7 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 
 	// quorate apply makes all changes of a plan or none, and so does the first plan for a cluster.
 	isManaged := run.Source.TracksDrift() && planned.Accepted.Digest != ""
-	isUnconfirmed := verdict != nil && verdict.Reason.Is(condition.DriftConflict, condition.WorkloadsStranded)
+	isUnconfirmed := verdict != nil && verdict.Reason.Is(sparesGrowth...)
 	isRefused := isManaged && (len(planned.Plan.Forbidden()) > 0 || isUnconfirmed)
 	if planned.Pause().IsSet() || (!waits && !isRefused) {
 		return nil

@@ -18,6 +18,8 @@ type Source interface {
 	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError], which makes the step
 	// wait, unless the commit is known to be the newest.
 	ConfirmCommit(ctx context.Context, commit string) error
+	// IsInHistory reports whether older is the commit or one of its ancestors.
+	IsInHistory(commit, older string) bool
 	// HealthChecks returns the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster. An error means that the
 	// rules are invalid.
 	HealthChecks(c desired.Cluster) (rules.HealthChecks, error)
@@ -37,7 +39,7 @@ type Source interface {
 	ConfirmsPlans() bool
 }
 
-// Operator is the source of quorate apply. The operator has confirmed the plan, with every difference in it.
+// Operator is the source of a command, without any rules. The operator has confirmed the plan, with every difference in it.
 type Operator struct{}
 
 // EvaluateRules lets every plan proceed.
@@ -49,12 +51,15 @@ func (Operator) EvaluateRules(promotion.Request) rules.Verdict {
 // command holds the lease.
 func (Operator) ConfirmCommit(context.Context, string) error { return nil }
 
-// HealthChecks returns no checks, because quorate apply does not read quorate.yaml.
+// IsInHistory returns true, because a command checks its clone before it begins.
+func (Operator) IsInHistory(string, string) bool { return true }
+
+// HealthChecks returns no checks.
 func (Operator) HealthChecks(desired.Cluster) (rules.HealthChecks, error) {
 	return rules.HealthChecks{}, nil
 }
 
-// CheckWindow always allows maintenance, because quorate apply does not read quorate.yaml.
+// CheckWindow always allows maintenance.
 func (Operator) CheckWindow(desired.Cluster) condition.Condition { return condition.Condition{} }
 
 // RecordStart does nothing: there is no repository to hold an audit log.

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
@@ -165,7 +164,7 @@ func (s *Service) findPlanRefusal(cc commandContext, comment host.Comment, role 
 	case s.mayPlan(cc.pr, cc.state):
 		return ""
 	case s.cfg.NoSandbox != nil:
-		return condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()
+		return s.checkSandbox(cc.pr).String()
 	}
 	return cc.checkHeadWasSeen(comment)
 }

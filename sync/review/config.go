@@ -79,8 +79,10 @@ type Config struct {
 
 	// PlanForks enables planning pull requests from forks without a "/quorate plan" command.
 	PlanForks bool
-	// NoSandbox, if set, is the reason why kops cannot be sandboxed. Pull requests from forks are then never planned.
-	NoSandbox error
+	// NoSandbox, if set, is the reason why kops cannot be sandboxed. No pull request is then planned, unless WithoutSandbox is set and
+	// it is not from a fork.
+	NoSandbox      error
+	WithoutSandbox bool
 	// MaxAge is the age at which a plan is redone even though no change was detected. Zero means no limit.
 	MaxAge time.Duration
 	// Poll is the interval between polls of the Git host. Zero means 30 s.

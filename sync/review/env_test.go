@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -290,6 +291,14 @@ func (d *fakeEnv) Merged(context.Context, string, string) (host.PullRequest, err
 	return host.PullRequest{}, host.ErrNotFound
 }
 
+func (*fakeEnv) Retargeted(context.Context, int) (time.Time, error) { return time.Time{}, nil }
+
+func (*fakeEnv) Protection(context.Context, string) (host.Protection, error) {
+	return host.Protection{}, nil
+}
+
+func (*fakeEnv) MergeBase(string, string) (string, error) { return hash("a"), nil }
+
 func (d *fakeEnv) RequiresStatus(context.Context, string, string) (bool, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -474,6 +483,7 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 		PublishPlan:     func(render.Page) (string, string) { return "", "" },
 		PendingStatuses: func() []commitstatus.Status { return nil },
 		FailedStatuses:  func() map[string]error { return nil },
+		Baseline:        func() authorization.Baseline { return nil },
 		ListClusters:    func() []rules.ClusterState { return nil },
 		OnHealth:        func(context.Context, condition.Condition) {},
 	}

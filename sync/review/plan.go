@@ -250,7 +250,7 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 	case confirm.ReplaceNode:
 		return []diff.Risk{diff.RiskQuorum}
 	case confirm.FirstPlan, confirm.Preflight, confirm.CorrectDrift, confirm.Retry, confirm.OverrideRules, confirm.ApplyStale,
-		confirm.ApplyUnapproved:
+		confirm.ApplyRewritten, confirm.ApplyUnapproved:
 		if matchesPlan {
 			return nil
 		}

@@ -151,16 +151,25 @@ func (s *Service) catchUpOnCommands(ctx context.Context, pr host.PullRequest, pu
 	return err
 }
 
-// mayPlan reports whether kops may be run on the head of a pull request. A fork needs a working sandbox for kops, and either
-// [Config.PlanForks] or a reviewer's request. pull is nil for a new pull request.
+// mayPlan reports whether kops may be run on the head of a pull request. pull is nil for a new pull request.
 func (s *Service) mayPlan(pr host.PullRequest, pull *pullState) bool {
-	if !pr.Fork {
-		return true
-	}
-	if s.cfg.NoSandbox != nil {
+	if s.checkSandbox(pr).IsSet() {
 		return false
 	}
-	return s.cfg.PlanForks || (pull != nil && pull.permittedHead == pr.Head)
+	return !pr.Fork || s.cfg.PlanForks || (pull != nil && pull.permittedHead == pr.Head)
+}
+
+// checkSandbox returns why kops would have to run unconfined on a pull request and may not, or zero.
+func (s *Service) checkSandbox(pr host.PullRequest) condition.Condition {
+	if s.cfg.NoSandbox == nil || (s.cfg.WithoutSandbox && !pr.Fork) {
+		return condition.Condition{}
+	}
+
+	why := condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"}
+	if s.cfg.WithoutSandbox {
+		return condition.Of(condition.ForkNeedsSandbox, "why", why)
+	}
+	return condition.Of(condition.SandboxMissing, "why", why)
 }
 
 // reloadIfNeeded loads a pull request again if its templates may now be expanded, or if kops could not be run last time.
@@ -182,7 +191,7 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull 
 	return nil
 }
 
-// planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
+// planPull plans the clusters that the pull request changes, unless it is refused or may not be planned.
 func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullState) reviewResult {
 	result := reviewResult{pullState: pull, pr: pr, at: time.Now(), clusters: s.cfg.ListClusters()}
 	if len(pull.impact.changes) == 0 || pull.refused.IsSet() {
@@ -191,7 +200,7 @@ func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullS
 	}
 	if !s.mayPlan(pr, pull) {
 		pull.plans = nil
-		result.blocked = s.forkBlockedReason()
+		result.blocked = condition.First(s.checkSandbox(pr), condition.Of(condition.ForkNotPlanned))
 		return result
 	}
 
@@ -211,16 +220,6 @@ func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullS
 	s.runUnlocked(func() { pull.plans = s.planner.planClusters(ctx, pull.impact.changes, pull.plans) })
 	result.indexURL = s.planner.publishPlans(pr, pull)
 	return result
-}
-
-// forkBlockedReason returns why a pull request from a fork is not planned.
-func (s *Service) forkBlockedReason() condition.Condition {
-	if s.cfg.NoSandbox == nil {
-		return condition.Of(condition.ForkNotPlanned)
-	}
-
-	why := condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"}
-	return condition.Of(condition.ForkNeedsSandbox, "why", why)
 }
 
 // reportPull writes the plan comment, and posts the commit statuses.

@@ -50,7 +50,7 @@ func TestForksAreNotPlannedWithoutTheSandbox(t *testing.T) {
 		d.push("a", nil)
 		d.propose(7, "b", map[string]string{"fork": clusterManifest("fork.example.com")}, func(pr *host.PullRequest) { pr.Fork = true })
 		d.propose(8, "c", map[string]string{"one": clusterManifest("one.example.com")})
-		d.startService(t, func(c *Config) { c.PlanForks, c.NoSandbox = true, errors.New("no Landlock") })
+		d.startService(t, func(c *Config) { c.PlanForks, c.WithoutSandbox, c.NoSandbox = true, true, errors.New("no Landlock") })
 		advance(time.Minute)
 		d.addComment(7, "ada", "/quorate plan")
 		advance(time.Minute)
@@ -58,6 +58,23 @@ func TestForksAreNotPlannedWithoutTheSandbox(t *testing.T) {
 		wantContains(t, "comment", d.stickyComment(7, "plan"), "no Landlock", "push it to a branch")
 		if got := d.takePlanned(); got != "one.example.com" {
 			t.Errorf("planned %q, want only one.example.com", got)
+		}
+	})
+}
+
+func TestNothingIsPlannedWithoutTheSandboxByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newFakeEnv(t)
+		d.push("a", nil)
+		d.propose(8, "c", map[string]string{"one": clusterManifest("one.example.com")})
+		d.startService(t, func(c *Config) { c.NoSandbox = errors.New("no Landlock") })
+		advance(time.Minute)
+		d.addComment(8, "ada", "/quorate plan")
+		advance(time.Minute)
+		wantContains(t, "status", d.status("c", "quorate/plan"), "pending: ", "[SandboxMissing]")
+		wantContains(t, "comment", d.stickyComment(8, "plan"), "no Landlock", "--plan-without-sandbox")
+		if got := d.takePlanned(); got != "" {
+			t.Errorf("planned %q, want nothing", got)
 		}
 	})
 }

@@ -89,3 +89,51 @@ func TestRequiresStatus(t *testing.T) {
 		})
 	}
 }
+
+func TestProtection(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind host.Kind
+		api  cannedAPI
+		want host.Protection
+	}{
+		"GitHub, with a ruleset and loose classic protection": {
+			kind: host.GitHub,
+			api: cannedAPI{
+				"/repos/acme/clusters": `{"allow_rebase_merge": true}`,
+				"/rules/branches/main": `[{"type": "pull_request", "parameters": {}}]`,
+				"/main/protection":     `{}`,
+			},
+			want: host.Protection{Pushes: host.Forbidden, OutdatedMerges: host.Allowed, Rebases: host.Allowed},
+		},
+		"GitLab, where maintainers may push": {
+			kind: host.GitLab,
+			api: cannedAPI{
+				"/projects/acme/clusters":  `{"merge_method": "ff"}`,
+				"/protected_branches/main": `{"push_access_levels": [{"access_level": 40}]}`,
+			},
+			want: host.Protection{Pushes: host.Allowed, OutdatedMerges: host.Forbidden, Rebases: host.Forbidden},
+		},
+		"Gitea, without any": {
+			kind: host.Gitea,
+			api:  cannedAPI{"/repos/acme/clusters": `{"allow_rebase": true}`, "/branches/main": `{}`},
+			want: host.Protection{Pushes: host.Allowed, OutdatedMerges: host.Allowed, Rebases: host.Allowed},
+		},
+	} {
+		if got, err := c.api.open(t, c.kind).Protection(t.Context(), "main"); got != c.want || err != nil {
+			t.Errorf("%s: Protection() = %+v, %v; want %+v", name, got, err, c.want)
+		}
+	}
+}
+
+func TestRetargeted(t *testing.T) {
+	for kind, api := range map[host.Kind]cannedAPI{
+		host.GitHub: {"/issues/7/events": `[{"event": "base_ref_changed", "created_at": "2026-01-02T00:00:00Z"},
+			{"event": "labeled", "created_at": "2026-01-03T00:00:00Z"}]`},
+		host.GitLab: {"/7/notes": `[{"system": true, "body": "changed target branch from a to main", "created_at": "2026-01-02T00:00:00Z"},
+			{"body": "changed target branch, says a user", "created_at": "2026-01-03T00:00:00Z"}]`},
+	} {
+		if got, err := api.open(t, kind).Retargeted(t.Context(), 7); got.Day() != 2 || err != nil {
+			t.Errorf("%s: Retargeted() = %v, %v; want 2 January", kind, got, err)
+		}
+	}
+}

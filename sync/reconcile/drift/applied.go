@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/topology"
@@ -26,6 +27,8 @@ type Applied struct {
 	// Key is the [Key] of those manifests. Done is set once they are fully applied.
 	Key  string `json:"key,omitempty"`
 	Done bool   `json:"done,omitempty"`
+	// DoneAt is when quorate apply has finished. A service keeps its own time for the soak.
+	DoneAt time.Time `json:"doneAt,omitzero"`
 	// Irreversible is set from when a plan begins that a revert cannot undo, until the manifests are fully applied.
 	Irreversible bool `json:"irreversible,omitempty"`
 	// Pending are the resource fields that commits and user confirmations have asked to change, and that AWS may not have yet.

@@ -112,6 +112,9 @@ func newClassifier(in Input, history History) *classifier {
 // splitPlan returns the plan without the drift that is only reported, and a report of all drift.
 func (c *classifier) splitPlan() (diff.Plan, Report) {
 	report := Report{PreviouslyApplied: c.previouslyApplied, Refused: c.previouslyApplied && len(c.Plan.Forbidden()) > 0}
+	if c.previouslyApplied {
+		report.DoneAt = c.history.Applied.DoneAt
+	}
 
 	// If one finding of a resource is only reported, all of them are. A forbidden change stays in the plan, which it blocks.
 	reported := Parts{}

@@ -79,6 +79,8 @@ type Report struct {
 	// PreviouslyApplied is set if the manifests had been fully applied before, and no correction is confirmed. The plan then has only
 	// corrections and routine replacements.
 	PreviouslyApplied bool
+	// DoneAt is [Applied.DoneAt] of such manifests.
+	DoneAt time.Time
 	// Unfinished is set if the manifests that were last allowed to proceed are not fully applied. Revert says what these undo of them.
 	Unfinished bool
 	Revert     Revert

@@ -142,6 +142,13 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 	snapshot := &next.Command
 	writtenByService := applied.Key != "" && !applied.ByOperator
 	if t.Role == Service || !writtenByService {
+		if applied.Key != Key(t.cluster) || !progress.Done || t.Role != Operator {
+			applied.DoneAt = time.Time{}
+		}
+		if progress.Done && t.Role == Operator && applied.DoneAt.IsZero() {
+			applied.DoneAt = now.UTC().Truncate(time.Second)
+		}
+
 		applied.Key = Key(t.cluster)
 		applied.Done = progress.Done
 		applied.Irreversible = progress.Irreversible

@@ -31,7 +31,40 @@ func newLedger(cluster desired.Cluster, observed actual.State, accepted desired.
 	if override := ledger.OverrideRequest(cluster.SpecDigest); slices.Contains(ledger.ConfirmationIDs, override.ID) {
 		ledger.Add(override)
 	}
+
+	// Only the service knows whether it needs this one. A pull request that adds it must not be told that it matches nothing.
+	if rewritten := newRewriteRequest(ledger, accepted, cluster.SpecDigest); rewritten.Confirmed {
+		ledger.Add(rewritten)
+	}
 	return ledger
+}
+
+func newRewriteRequest(ledger *confirm.Ledger, accepted desired.Settings, specDigest string) confirm.Request {
+	const effect = "delete resources although the branch has lost the commit that was last applied"
+	return ledger.Request(confirm.ApplyRewritten, effect, accepted.Service.Commit, specDigest)
+}
+
+// ConfirmRewrite is for a branch that has lost the service's last commit. It returns why a destructive plan must wait, or zero.
+func (p Planned) ConfirmRewrite() condition.Condition {
+	var destroyed []string
+	for _, change := range p.Plan.Changes {
+		if change.Destroys() {
+			destroyed = append(destroyed, change.Ref.Name)
+		}
+	}
+	if len(destroyed) == 0 {
+		return condition.Condition{}
+	}
+
+	request := p.Confirmations.Add(newRewriteRequest(p.Confirmations, p.Accepted, p.SpecDigest))
+	if request.Confirmed {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.CommitDropped,
+		"commit", printable.ShortHash(p.Accepted.Service.Commit),
+		"what", printable.JoinFirst(slices.Compact(destroyed), 1, ", "),
+		"confirm", request.Value,
+	)
 }
 
 // MissingConfirmation returns why the whole plan must wait for a user's confirmation, or the zero condition if it need not.

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules"
+)
+
+// localRules is the source of the reconciles of quorate apply. It obeys the quorate.yaml of the working copy, because a CI job has no
+// one who would remember a freeze. An ID for [confirm.OverrideRules] passes every rule that keeps a plan from starting.
+type localRules struct {
+	*recording.CommandLog
+	book promotion.Rulebook
+	// path is that of the cluster's manifest, as the rules name it.
+	path string
+	// earlier are the clusters that must have a change first.
+	earlier []rules.ClusterState
+}
+
+// readLocalRules returns the rules of a cluster. healthySince has the clusters that the command has found applied and healthy. It
+// knows nothing of any other, so a later environment waits for those.
+func readLocalRules(ctx context.Context, cluster desired.Cluster, healthySince map[string]time.Time) (localRules, error) {
+	nearest, problems := findNearestRules(cluster.File)
+	local := localRules{path: nearest.relativePath(cluster.File)}
+	problems = append(problems, nearest.FindUncovered(map[string]string{cluster.Name: local.path})...)
+	local.book = promotion.Rulebook{Rules: nearest.Rules, Problems: problems}
+
+	after := nearest.EnvironmentFor(local.path).After
+	if len(after) == 0 {
+		return local, nil
+	}
+
+	all, err := readManifests(ctx, cluster.StateStore(), nil, nearest.folder)
+	if err != nil {
+		return localRules{}, err
+	}
+
+	var others []rules.ClusterState
+	for _, unit := range all.units {
+		if invalid := unit.Errors(); len(invalid) > 0 {
+			path := nearest.relativePath(invalid[0].File)
+			others = append(others, rules.ClusterState{Cluster: path, Path: path, Blocker: "its manifests have problems"})
+		}
+	}
+	for _, other := range all.clusters {
+		state := rules.ClusterState{Cluster: other.Name, Path: nearest.relativePath(other.File)}
+		if state.Healthy, state.UpToDate = healthySince[other.Name]; !state.UpToDate {
+			state.Blocker = "this command has not applied it; add its folder to the paths"
+		}
+		others = append(others, state)
+	}
+
+	local.earlier = slices.DeleteFunc(others, func(other rules.ClusterState) bool {
+		return !slices.Contains(after, nearest.EnvironmentFor(other.Path).Name)
+	})
+	return local, nil
+}
+
+// EvaluateRules decides as a service would, which knows of no other cluster at work.
+func (l localRules) EvaluateRules(request promotion.Request) rules.Verdict {
+	if request.Overridden && !request.Reverts {
+		return rules.Verdict{Answer: rules.Proceed}
+	}
+	if why := l.book.InvalidReason(); why.IsSet() && !request.Overridden {
+		return rules.Verdict{Answer: rules.Refuse, Reason: why, Overridable: true}
+	}
+
+	question := rules.Request{
+		Now:            time.Now(),
+		ClusterState:   rules.ClusterState{Cluster: request.Cluster, Path: l.path, Begun: request.Begun},
+		NeededSlot:     request.NeededSlot,
+		Overridden:     request.Overridden,
+		Reverts:        request.Reverts,
+		DestroyCount:   request.DestroyCount,
+		Resources:      request.Resources,
+		DeletesCluster: request.DeletesCluster,
+	}
+	if !request.Begun {
+		question.Others = l.earlier
+	}
+
+	verdict := l.book.Rules.Decide(question)
+	verdict.Overridable = verdict.Answer != rules.Proceed
+	return verdict
+}
+
+// HealthChecks returns the checks and the bake of the cluster's environment.
+func (l localRules) HealthChecks(desired.Cluster) (rules.HealthChecks, error) {
+	return l.book.Rules.EnvironmentFor(l.path).Health, nil
+}
+
+// CheckWindow returns why routine maintenance must wait.
+func (l localRules) CheckWindow(desired.Cluster) condition.Condition {
+	return l.book.CheckWindow(l.path, time.Now())
+}
+
+// sortByEnvironment puts each cluster after those that must have a change first.
+func sortByEnvironment(clusters []desired.Cluster) {
+	position := map[string]int{}
+	for _, cluster := range clusters {
+		nearest, _ := findNearestRules(cluster.File) // readLocalRules reports the problems
+		own := nearest.EnvironmentFor(nearest.relativePath(cluster.File))
+		position[cluster.Name] = slices.IndexFunc(nearest.Environments, func(e rules.Environment) bool { return e.Name == own.Name })
+	}
+	slices.SortStableFunc(clusters, func(a, b desired.Cluster) int { return cmp.Compare(position[a.Name], position[b.Name]) })
+}
+
+// relativePath returns the path by which the rules match a manifest, or "" if it has none.
+func (r nearestRules) relativePath(manifest string) string {
+	absolute, err := filepath.Abs(manifest)
+	if err != nil {
+		return ""
+	}
+	path, _ := filepath.Rel(r.folder, absolute)
+	return filepath.ToSlash(path)
+}

@@ -1,0 +1,210 @@
+package review
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rules"
+)
+
+const prodName = "one.example.com"
+
+// turn commits one value of a toggle of prodName.
+func (f *forge) turn(field toggle, value int) {
+	f.t.Helper()
+	f.edit(manifestPath(prodName), field.values[1-value], field.values[value])
+}
+
+// openApproved opens a pull request, which a reviewer approves after its plan.
+func (f *forge) openApproved(change func()) int {
+	number := f.open(change)
+	f.review()
+	f.approve(number)
+	return number
+}
+
+func TestAHeldClusterGetsMoreWorkersAndAPause(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.turn(sshAccess, 1)
+	f.edit(manifestPath(prodName), "minSize: 3", "minSize: 5")
+
+	kept := strings.Join(f.wantHeld("after a push", prodName)[prodName].Cluster.Documents(), "\n")
+	if !strings.Contains(kept, `"minSize":5`) || strings.Contains(kept, `"sshAccess":["0.0.0.0/0"]`) {
+		t.Errorf("want the new size and the old sshAccess in:\n%s", kept)
+	}
+
+	f.edit(manifestPath(prodName), "metadata:\n", "metadata:\n  annotations: {quorate.dev/paused: incident}\n")
+	if got := f.wantHeld("after a pause", prodName)[prodName].Cluster.Policy.Paused; got != "incident" {
+		t.Errorf("the pause is %q, want incident", got)
+	}
+}
+
+func TestOnlyTheStateStoreConfirmsAHold(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.turn(sshAccess, 1)
+	id := f.wantHeld("after a push", prodName)[prodName].Reason.Args["id"]
+
+	f.edit(manifestPath(prodName), "metadata:\n", fmt.Sprintf("metadata:\n  annotations: {quorate.dev/confirm: %s}\n", id))
+	hold := f.wantHeld("with the ID in Git", prodName)[prodName]
+
+	store, _ := f.ClusterStore(t.Context(), hold.Cluster)
+	if err := authorization.Confirm(t.Context(), store, fmt.Sprint(hold.Reason.Args["id"])); err != nil {
+		t.Fatal(err)
+	}
+	if !f.check.IsDue(t.Context()) {
+		t.Fatal("the check is not due after a confirmation")
+	}
+	f.wantHeld("after the confirmation")
+}
+
+func TestUnapprovedRulesLoosenNothing(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.edit(rules.File, "kind: Rules", "kind: Rules # reviewed")
+	f.wantHeld("after a comment")
+
+	f.edit(rules.File, "rolling, security", "rolling")
+	f.edit(rules.File, "  approvals:\n  - {risks: [rolling], count: 1}\n", "")
+	f.turn(sshAccess, 1)
+	f.wantHeld("after the rules were removed", prodName)
+
+	f.loseRecords()
+	f.wantHeld("without the record", prodName)
+}
+
+func TestAnApprovalCountsOnce(t *testing.T) {
+	f := newForge(t, host.GitHub, prodName)
+	f.merge(f.openApproved(func() { f.turn(sshAccess, 1) }), squash)
+	f.wantHeld("after the approved merge")
+
+	f.turn(sshAccess, 0)
+	f.wantHeld("after a free revert")
+	f.turn(sshAccess, 1)
+	f.wantHeld("after a push of the same difference", prodName)
+}
+
+func TestAPushAfterTheApprovalIsHeld(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	number := f.openApproved(func() { f.turn(machineType, 1) })
+
+	f.git("checkout", "-q", f.pulls[number].Head)
+	f.turn(sshAccess, 1)
+	f.pushToPull(f.pulls[number])
+	f.merge(number, mergeCommit)
+	f.wantHeld("after the merge", prodName)
+}
+
+func TestBreakingAndRepairingTheManifestsApprovesNothing(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.edit(manifestPath(prodName), "kind: Cluster", "kind: [")
+	f.turn(sshAccess, 1)
+	f.poll()
+
+	f.edit(manifestPath(prodName), "kind: [", "kind: Cluster")
+	f.wantHeld("after the repair", prodName)
+}
+
+func TestAForcePushTakesBackNoApprovedChange(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.openApproved(func() { f.turn(machineType, 1) }), squash)
+	f.wantHeld("after the approved merge")
+
+	f.git("reset", "-q", "--hard", "HEAD~")
+	f.wantHeld("after a force push", prodName)
+}
+
+func TestAHostThatCannotAnswerIsAWait(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.openApproved(func() { f.turn(machineType, 1) }), squash)
+
+	f.failHost(errors.New("502"))
+	if why := f.wantHeld("during the outage", prodName)[prodName].Reason; !why.Is(condition.ApprovalsUnchecked) {
+		t.Errorf("the reason is %s, want a wait", why)
+	}
+
+	f.failHost(nil)
+	if !f.check.IsDue(t.Context()) {
+		t.Fatal("the check is not due again")
+	}
+	f.wantHeld("after the outage")
+}
+
+// serveGitLab answers for the merged pull requests of the forge as GitLab does, if their pipelines have passed without Quorate's jobs.
+func (f *forge) serveGitLab(requests *atomic.Int32) http.Handler {
+	const project = "GET /api/v4/projects/{project}"
+	mux := http.NewServeMux()
+	answer := func(pattern string, body func(pr host.PullRequest) string) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			requests.Add(1)
+			number := f.mergedBy[r.PathValue("commit")]
+			fmt.Sscan(r.PathValue("number"), &number)
+			fmt.Fprint(w, body(f.closed[number]))
+		})
+	}
+	describe := func(pr host.PullRequest) string {
+		return fmt.Sprintf(`{"iid": %d, "sha": %q, "merge_commit_sha": %q, "state": "merged", "target_branch": "main", "merged_at": %q,
+			"author": {"username": "bob"}, "head_pipeline": {"id": 1, "status": "success"}}`,
+			pr.Number, pr.Head, f.git("rev-parse", "main"), pr.MergedAt.Format(time.RFC3339Nano))
+	}
+
+	answer(project+"/repository/commits/{commit}/merge_requests", func(pr host.PullRequest) string { return "[" + describe(pr) + "]" })
+	answer(project+"/merge_requests/{number}", describe)
+	answer(project+"/merge_requests/{number}/notes", func(host.PullRequest) string { return "[]" })
+	answer(project+"/merge_requests/{number}/versions", func(pr host.PullRequest) string {
+		return fmt.Sprintf(`[{"head_commit_sha": %q, "created_at": %q}]`, pr.Head, pr.Updated.Format(time.RFC3339Nano))
+	})
+	answer(project+"/merge_requests/{number}/approvals", func(pr host.PullRequest) string {
+		if len(f.reviews[pr.Number]) == 0 {
+			return "{}"
+		}
+		at := f.reviews[pr.Number][0].At.Format(time.RFC3339Nano)
+		return fmt.Sprintf(`{"approved_by": [{"user": {"username": "ada"}, "approved_at": %q}]}`, at)
+	})
+	answer(project+"/members/all/1", func(host.PullRequest) string { return `{"state": "active", "access_level": 30}` })
+	answer("GET /api/v4/users", func(host.PullRequest) string { return `[{"id": 1, "username": "ada"}]` })
+	return mux
+}
+
+func TestAGitLabPipelineWithoutOurJobsApprovesNothing(t *testing.T) {
+	f := newForge(t, host.GitLab, prodName)
+	var requests atomic.Int32
+	server := httptest.NewServer(f.serveGitLab(&requests))
+	defer server.Close()
+
+	token := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(token, []byte("token"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var err error
+	if f.api, err = host.Open(host.Config{Repository: server.URL + "/acme/clusters.git", Kind: host.GitLab, TokenFile: token}); err != nil {
+		t.Fatal(err)
+	}
+	f.restart()
+
+	f.write("README.md", "The clusters")
+	f.commit()
+	f.turn(costTag, 1)
+	f.wantHeld("after commits that need nothing")
+	if got := requests.Load(); got != 0 {
+		t.Errorf("commits that need nothing cost %d requests, want none", got)
+	}
+
+	// The service sees neither merge request before its merge.
+	approved := f.open(func() { f.turn(machineType, 1) })
+	f.approve(approved)
+	f.merge(approved, mergeCommit)
+	f.wantHeld("after an approved merge")
+
+	f.merge(f.open(func() { f.turn(sshAccess, 1) }), mergeCommit)
+	wantContains(t, "reason", f.wantHeld("after an unapproved merge", prodName)[prodName].Reason.String(), "in #2", "security")
+}
