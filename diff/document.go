@@ -83,6 +83,8 @@ func (d *documentDiff) addChange(keyPath []string, want, have any) {
 	switch {
 	case d.isSecret:
 		displayPath = []string{"Secret"} // every value at this path is hidden
+	case len(keyPath) > 0 && keyPath[0] == "Assets":
+		want, have = listAssetNames(want), listAssetNames(have)
 	case !strings.Contains(d.file, usersAddon):
 		// kops makes the arguments and the ConfigMaps of its own addons from fields that the plan shows anyway.
 		displayPath = slices.DeleteFunc(slices.Clone(keyPath), func(key string) bool { return key == "args" || key == "data" })
@@ -111,6 +113,16 @@ func (d *documentDiff) addChange(keyPath []string, want, have any) {
 	if !isDuplicate {
 		d.changes = append(d.changes, change)
 	}
+}
+
+// listAssetNames reduces nodeup's list of downloads, each HASH@URL, to HASH@FILE. The address of a mirror may hold a secret.
+func listAssetNames(assets any) (names []any) {
+	for _, asset := range yamldoc.AsList(assets) {
+		hash, address, _ := strings.Cut(fmt.Sprint(asset), "@")
+		address, _, _ = strings.Cut(address, "?")
+		names = append(names, hash+"@"+path.Base(address))
+	}
+	return names
 }
 
 // withoutCommonArgs reduces two lists of command-line arguments to those that differ. Other values are returned unchanged.

@@ -42,7 +42,7 @@ func TestFileChangesAreSummarized(t *testing.T) {
 		"digests that go with their tags are left out":       {"igconfig/node/nodes/nodeupconfig.yaml", pinned(nodeupConfig), pinned(newer), "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
 		"a digest is told if it is alone":                    {"addons/coredns.addons.k8s.io/k8s-1.12.yaml", deployment, pinned(deployment), "addon coredns: 1.11.3 → 1.11.3" + a},
 		"an upgrade is one line, and what goes with it none": {"igconfig/node/nodes/nodeupconfig.yaml", nodeupConfig, newer, "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
-		"what goes with something is told if it is alone":    {"igconfig/node/nodes/nodeupconfig.yaml", nodeupConfig, strings.Replace(nodeupConfig, "aa@", "bb@", 1), "Assets.amd64: aa@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet → bb@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet"},
+		"what goes with something is told if it is alone":    {"igconfig/node/nodes/nodeupconfig.yaml", nodeupConfig, strings.Replace(nodeupConfig, "aa@", "bb@", 1), "Assets.amd64: aa@kubelet → bb@kubelet"},
 		"an addon goes by its version":                       {"addons/coredns.addons.k8s.io/k8s-1.12.yaml", deployment, strings.Replace(deployment, "1.11.3", "1.12.0", 1), "addon coredns: 1.11.3 → 1.12.0"},
 		"a list goes by names":                               {"addons/bootstrap-channel.yaml", "spec:\n  addons:\n  - name: a\n    id: x\n  - name: c\n    id: y\n", "spec:\n  addons:\n  - name: a\n    id: x\n  - name: b\n    id: z\n  - name: c\n    id: y\n", "addon b:  → 2 settings"},
 		"a command line goes by its flags":                   {"manifests/etcd/main-a.yaml", "args: [--a=1, --v=6]", "args: [--a=1, --v=2]", "etcd main args: --v=6 → --v=2"},

@@ -26,10 +26,7 @@ type authorizedHead struct {
 
 // hasSameHolds reports whether two results for one commit keep the same from being applied, for the same reasons.
 func (h authorizedHead) hasSameHolds(other authorizedHead) bool {
-	isSame := func(a, b authorization.Hold) bool {
-		return a.Reason.String() == b.Reason.String() && a.Cluster.Digest == b.Cluster.Digest
-	}
-	return h.rulesHold.String() == other.rulesHold.String() && maps.EqualFunc(h.holds, other.holds, isSame)
+	return h.rulesHold.String() == other.rulesHold.String() && maps.EqualFunc(h.holds, other.holds, authorization.Hold.Equal)
 }
 
 // readAuthorized reads the manifests of a commit, and checks its approvals. book has the commit's own rules.

@@ -142,7 +142,8 @@ func (set *clusterSet) clustersToManage(units map[string]manifests.Unit) map[str
 		// The inventory may have been lost. Such a cluster cannot be found in AWS, but must not drop out of the status.
 		for _, name := range unit.Names {
 			_, isListed := set.inventory[name]
-			if _, taken := all[name]; !taken && !isListed {
+			_, isCopy := unit.Duplicates[name] // it may be another shard's
+			if _, taken := all[name]; !taken && !isListed && !isCopy {
 				all[name] = managedCluster{want: desired.Cluster{Name: name}, unit: path, skipErr: skip}
 			}
 		}
@@ -221,8 +222,7 @@ func (set *clusterSet) replaceClusters(units map[string]manifests.Unit, members 
 
 		filesChanged := managed.unit != next.unit || set.units[next.unit].Hash != units[next.unit].Hash
 		validityChanged := (managed.skipErr == nil) != (next.skipErr == nil)
-		holdChanged := managed.hold.Reason.String() != next.hold.Reason.String() || managed.hold.Cluster.Digest != next.hold.Cluster.Digest
-		if !known || filesChanged || validityChanged || holdChanged {
+		if !known || filesChanged || validityChanged || !managed.hold.Equal(next.hold) {
 			changed = append(changed, name)
 		}
 

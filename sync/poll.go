@@ -321,7 +321,10 @@ func refuseDuplicates(own map[string]manifests.Unit, duplicates map[string]desir
 	for _, name := range slices.Sorted(maps.Keys(duplicates)) {
 		for unitPath, unit := range own {
 			if _, refused := unit.Duplicates[name]; !refused && slices.Contains(unit.Names, name) {
-				own[unitPath] = unit.WithConflicts(duplicates[name])
+				unit = unit.WithConflicts(duplicates[name])
+				unit.Duplicates = map[string]desired.Problem{name: duplicates[name]}
+				maps.Copy(unit.Duplicates, own[unitPath].Duplicates)
+				own[unitPath] = unit
 			}
 		}
 	}

@@ -554,3 +554,23 @@ func TestADetachedInstanceGoesFirstIfItHasLeftTheLoadBalancers(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyNodeWaitsForThoseOfLargerZones(t *testing.T) {
+	for name, tc := range map[string]struct {
+		inZoneB Instance
+		want    []string
+	}{
+		"the second of a zone waits while a larger zone drains": {inZoneB: old("b1").draining(), want: []string{"a2"}},
+		"it does not wait for a drain that is blocked":          {inZoneB: old("b1").draining().blocked()},
+		"nor for a node that is not being drained":              {inZoneB: old("b1")},
+	} {
+		group := Group{
+			Desired:   6,
+			Settings:  maxSurge(3),
+			Instances: []Instance{old("a1").empty(), old("a2").empty(), fresh("a3"), tc.inZoneB, fresh("b2"), fresh("b3")},
+		}
+		if diff := cmp.Diff(tc.want, SelectEarly(group, []string{"a1", "a2"})); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}

@@ -15,7 +15,7 @@ import (
 type Edit struct {
 	// Path has the keys that lead to the value.
 	Path []string
-	// Old is nil if the value is added, and New if it is removed.
+	// Old is nil if the value is added, and New if it is removed. Both are for a key without a value, which kops still pastes.
 	Old, New any
 }
 
@@ -38,7 +38,9 @@ func (e Edit) Parts(children Children) (parts []Edit, isSplit bool) {
 	}
 
 	for _, key := range lists.UnionKeys(before, after) {
-		if !reflect.DeepEqual(before[key], after[key]) {
+		_, wasSet := before[key]
+		_, isSet := after[key]
+		if wasSet != isSet || !reflect.DeepEqual(before[key], after[key]) {
 			parts = append(parts, Edit{Path: append(slices.Clip(e.Path), key), Old: before[key], New: after[key]})
 		}
 	}
@@ -53,6 +55,9 @@ func (e Edit) Leaves(children Children) (leaves []Edit) {
 	}
 
 	for _, part := range parts {
+		if part.Old == nil && part.New == nil {
+			leaves = append(leaves, part)
+		}
 		leaves = append(leaves, part.Leaves(children)...)
 	}
 	return leaves

@@ -19,6 +19,7 @@ func TestTheDigestOfEditsHasTheirValuesAndNothingElse(t *testing.T) {
 	}{
 		"both sides have got another edit": {before: "channel: b", after: "channel: b, kubeAPIServer: {oidcClientSecret: one}", wantSame: true},
 		"a secret has another value":       {before: "channel: a", after: "channel: a, kubeAPIServer: {oidcClientSecret: two}"},
+		"a key without a value is added":   {before: "channel: a", after: "channel: a, kubeAPIServer: {oidcClientSecret: one, a: null}"},
 		"a further field is edited":        {before: "channel: b", after: "channel: a, kubeAPIServer: {oidcClientSecret: one}"},
 		"another value is overwritten":     {before: "kubeAPIServer: {oidcClientSecret: two}", after: "kubeAPIServer: {oidcClientSecret: one}"},
 	} {

@@ -14,8 +14,8 @@ func TestEmptyAndHiddenSettingsReadWell(t *testing.T) {
 		{"{cloudLabels: {team: a}}", "{cloudLabels: {team: ''}}", `change cloudLabels.team from a to ""`},
 		{"{cloudLabels: {team: '', zone: a}}", "{cloudLabels: {zone: a}}", "remove cloudLabels.team"},
 		{"{sshAccess: [10.0.0.0/8]}", "{sshAccess: []}", "change sshAccess from 10.0.0.0/8 to []"},
-		{"{}", "{sshKeyName: ops}", "set sshKeyName"},
-		{"{sshKeyName: ops}", "{sshKeyName: sre}", "change sshKeyName"},
+		{"{}", "{secretKey: ops}", "set secretKey"},
+		{"{secretKey: ops}", "{secretKey: sre}", "change secretKey"},
 	} {
 		plan := planOf(t, stored(c.have, ""), stored(c.want, ""))
 		if got := plan.Headline(); got != c.headline {

@@ -147,7 +147,7 @@ func (e fieldEdit) findInjections(reported map[string]bool) []Finding {
 
 	var findings []Finding
 	for _, child := range parts {
-		if child.New == nil || reported[child.location()] {
+		if isRemoved := child.New == nil && child.Old != nil; isRemoved || reported[child.location()] {
 			continue
 		}
 

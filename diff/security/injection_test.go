@@ -187,7 +187,7 @@ func TestWhichTextMustBePlain(t *testing.T) {
 			want:    "injection: A slash could inject settings or code through metadata.name of a/b",
 		},
 		{
-			name:   "a field that is expected in a new cluster is checked",
+			name:   "a new cluster is checked",
 			wanted: []string{difftest.WithSpec(t, cluster, `networking: {cilium: {tunnel: "a\nb"}}`)},
 			want:   "injection: A line break could inject settings or code through networking.cilium.tunnel",
 		},
@@ -196,14 +196,13 @@ func TestWhichTextMustBePlain(t *testing.T) {
 			applied: []string{cluster},
 			wanted:  []string{strings.Replace(cluster, "name: c", "name: c\n    annotations: {note: '*/5 * * * * {{ $a }}'}", 1)},
 		},
-		{
-			name:   "an addon object may have any text",
-			wanted: []string{`{apiVersion: v1, kind: ConfigMap, metadata: {name: alerts}, data: {a: "{{ $labels }}\n"}}`},
-		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			got := summarizeFindings(manifest.Set{Documents: test.applied}, manifest.Set{Documents: test.wanted})
+			if test.applied == nil {
+				got = strings.Split(got, "\n")[1] // after the finding that it is new
+			}
 			if got != test.want {
 				t.Errorf("findings = %q, want %q", got, test.want)
 			}

@@ -58,7 +58,7 @@ func TestSecurityFindings(t *testing.T) {
 		"a removed denial":                    {cluster("additionalPolicies: null"), "IAM: The IAM role node is no longer denied iam:*"},
 		"a disguised grant":                   {policy(`{"Effect":"Deny","effect":"Allow","Action":"*","Resource":"*"},` + deny), "IAM: The IAM role node gets other policy statements"},
 		"a managed policy":                    {cluster("externalPolicies: {node: [admin]}"), "IAM: externalPolicies.node gains admin"},
-		"another role":                        {newGroup("role: APIServer, hooks: null, subnets: [a]"), "IAM: role of batch is set to APIServer"},
+		"another role":                        {newGroup("role: APIServer, subnets: [a]"), "IAM: role of batch is set to APIServer"},
 		"no RBAC":                             {cluster("authorization: null"), "authentication: RBAC is switched off: every authenticated user may do everything"},
 		"an open kubelet":                     {cluster("kubelet: null"), "authentication: kubelet.anonymousAuth is removed"},
 		"a plain etcd volume":                 {cluster("etcdClusters: [{name: main, etcdMembers: [{name: a}]}]"), "encryption: etcdClusters.main.etcdMembers.a.encryptedVolume is removed"},

@@ -19,7 +19,7 @@ environments:
   - {risks: [rolling], count: 1, from: ["@acme/sre"]}
   - {risks: [security, quorum-affecting, destructive], count: 2, from: ["@acme/sre"]}
   atOnce: 1
-# Without this last environment, no rule would apply to a cluster in another folder.
+# Without this last environment, a cluster in another folder would be an error.
 - name: other
   paths: ["**"]
   approvals:

@@ -128,6 +128,7 @@ var mayInspectMessages = map[string]string{
 	"internal/kopsbin/run.go":               "kops reports a full disk as text",
 	"desired/rendering/proxy.go":            "kops reports a missing checksum as text",
 	"sync/hosts/host/gitlabstatus.go":       "it posts a pending status again only if its text has changed",
+	"sync/authorization/check.go":           "it asks only whether the status of a hold must be posted again",
 	"sync/state/pause.go":                   "it asks only whether the operator has given the same reason as before",
 	"sync/audit/recording/appender.go":      "it does not write \"halted\" twice",
 	"sync/git/gitrepo/errors.go":            "Git servers and SSH report errors as text",

@@ -384,7 +384,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/records": {
 		[]string{
 			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "internal/confirm",
-			"internal/format", "internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
+			"internal/condition", "internal/format", "internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
 		},
 		"it stores records, and makes no decisions",
 	},
@@ -399,19 +399,26 @@ var importRules = map[string]importRule{
 		[]string{"actual", "desired", "desired/channel", "diff", "internal/condition", "internal/topology", "sync/reconcile/bootfiles"},
 		"it chooses Kubernetes versions from an observation, and does not plan or apply",
 	},
+	"sync/authorization": {
+		[]string{
+			"desired", "diff", "diff/manifest", "internal/condition", "internal/confirm", "internal/filetree", "internal/lists",
+			"internal/printable", "internal/watchdog", "sync/git/gitrepo", "sync/git/manifests", "sync/rules", "sync/state",
+		},
+		"it judges commits, and never looks at AWS",
+	},
 	"sync/review": {
 		[]string{
 			"apply", "desired", "desired/kopsspec", "desired/layout", "desired/templates", "diff", "diff/manifest", "diff/render",
 			"internal/condition", "internal/confirm", "internal/filetree", "internal/kopsbin", "internal/lists", "internal/printable",
 			"internal/topology", "internal/watchdog", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/rollouts", "sync/rules",
-			"sync/state", "sync/status", "sync/view/statustext",
+			"sync/state", "sync/status", "sync/view/statustext", "sync/authorization", "sync/reconcile/bootfiles",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},
 	"sync/review/proposals": {
 		[]string{
-			"desired", "internal/condition", "internal/prices", "sync/access", "sync/reconcile", "sync/reconcile/identity",
+			"desired", "diff", "internal/condition", "internal/prices", "sync/access", "sync/reconcile", "sync/reconcile/identity",
 			"sync/reconcile/planning", "sync/rules", "sync/state",
 		},
 		"it plans with read-only access to AWS, and does not depend on the Git host",
@@ -439,7 +446,7 @@ var importRules = map[string]importRule{
 	// Git, Git hosts and rules.
 	"sync/git/changelog": {
 		[]string{
-			"desired/layout", "diff", "internal/filetree", "internal/lists", "internal/printable", "internal/redact",
+			"desired/layout", "diff", "diff/manifest", "internal/filetree", "internal/printable", "internal/redact",
 			"internal/topology", "internal/yamldoc", "sync/git/gitrepo", "sync/git/manifests",
 		},
 		"it compares the manifests of commits, and knows nothing of rollouts",
@@ -621,7 +628,7 @@ var importRules = map[string]importRule{
 	},
 	"internal/lists": {nil, "it knows nothing about the items of its lists"},
 	"internal/redact": {
-		[]string{"internal/printable", "internal/yamldoc"},
+		[]string{"internal/lists", "internal/printable", "internal/yamldoc"},
 		"it hides secrets without knowing where a value is shown",
 	},
 	"internal/yamldoc": {nil, "it reads YAML without knowing what it means"},

@@ -31,6 +31,8 @@ func TestEachRemedyThatRevertsHasOneThatDoesNot(t *testing.T) {
 		EtcdGrowthGated:       "no member has been added yet",
 		UpgradeGated:          "the upgrade has not begun",
 		UpgradeAwaitsQuorum:   "the upgrade has not begun",
+		NotApproved:           "the commit has not been applied",
+		RulesNotApproved:      "the commit has not been applied",
 		PermitMissing:         "the call was not sent",
 		WorkerNotReady:        "it is about an image or instance types, which can always be reverted",
 	}

@@ -43,6 +43,8 @@ type Reviews interface {
 	Assess(ctx context.Context, base *desired.Cluster, merged desired.Cluster) (Assessment, error)
 	// FindApproval searches for the pull request in which a difference had its approvals.
 	FindApproval(context.Context, Query) (Approval, error)
+	// IsOneMerge reports whether a difference is that of one pull request. It ignores the needs.
+	IsOneMerge(context.Context, Query) (bool, error)
 }
 
 // ErrUnrenderable means that the risks of manifests are unknown, because kops cannot render them.
@@ -62,10 +64,9 @@ type Query struct {
 	// Needs are the approvals for its risks. It has those of MayNeed too, unless a pull request's plan has shown that it has not.
 	Needs, MayNeed rules.Needs
 
-	// Before is the commit of the branch before the difference, and Head is its newest. The merge that has completed the difference
-	// ends at one of Commits.
-	Before, Head string
-	Commits      []string
+	// Head is the newest commit of the branch. The merge that has completed the difference ends at one of Commits.
+	Head    string
+	Commits []string
 	// Used has the pull requests that must not count.
 	Used []int
 }
@@ -90,6 +91,11 @@ type Hold struct {
 	// id releases the hold, if the state store of confirmIn has it. wanted is the identity of the head's version.
 	id, wanted string
 	confirmIn  desired.Cluster
+}
+
+// Equal reports whether two holds keep the same manifests, and say the same.
+func (h Hold) Equal(other Hold) bool {
+	return h.Reason.String() == other.Reason.String() && h.Cluster.Digest == other.Cluster.Digest
 }
 
 // A Baseline has what pull requests are compared with in place of the head of the branch, by cluster name or [RulesKey].

@@ -37,6 +37,8 @@ type Pass struct {
 	// book is the result for the rules, and headRules the text of the head's, if they are valid.
 	book      result
 	headRules string
+	// changed has the files that the commits since a commit have changed, as a []string.
+	changed sync.Map
 }
 
 // Begin judges the rules of a head.
@@ -163,7 +165,7 @@ func (p *Pass) judgeCluster(ctx context.Context, cluster desired.Cluster, paths 
 	switch {
 	case p.startErr != nil:
 		return result{reached: []point{{}}, refusal: refusal{commit: p.head, err: p.startErr}}
-	case entry.Identity == wanted.identity() || !hasApprovals:
+	case !hasApprovals, entry.Identity == wanted.identity() && !p.hasCommitsFor(paths, entry.Commit):
 		return p.accept(entry, point{Version: wanted, commit: p.head})
 	}
 

@@ -71,14 +71,38 @@ func (p *Pass) listPoints(key string, authorized point, wanted Version, paths []
 	return points, nil
 }
 
-// readStep returns the version that a commit gives a cluster or the rules. It returns false if it leaves the paths alone.
-func (p *Pass) readStep(key string, step gitrepo.Step, paths []string) (_ Version, isValid bool, _ error) {
-	isRead := func(changed string) bool {
-		return slices.ContainsFunc(paths, func(own string) bool { return own == "." || own == changed || strings.HasPrefix(changed, own+"/") })
+// containsAny reports whether one of the files is, or is below, one of the paths.
+func containsAny(paths, files []string) bool {
+	return slices.ContainsFunc(files, func(file string) bool {
+		return slices.ContainsFunc(paths, func(own string) bool { return own == "." || own == file || strings.HasPrefix(file, own+"/") })
+	})
+}
+
+// hasCommitsFor reports whether a commit between since and the head is known to have changed one of the paths.
+func (p *Pass) hasCommitsFor(paths []string, since string) bool {
+	if since == p.head {
+		return false
+	}
+	if files, isListed := p.changed.Load(since); isListed {
+		return containsAny(paths, files.([]string))
 	}
 
+	var files []string
+	history := p.check.cfg.History
+	if line, err := history.FindLine(since, p.head); err == nil && line.ReachesBase {
+		steps, _ := history.ListSteps(line, p.head) // without them, the caller goes by the two ends
+		for _, step := range steps {
+			files = append(files, step.Paths...)
+		}
+	}
+	p.changed.Store(since, files)
+	return containsAny(paths, files)
+}
+
+// readStep returns the version that a commit gives a cluster or the rules. It returns false if it leaves the paths alone.
+func (p *Pass) readStep(key string, step gitrepo.Step, paths []string) (_ Version, isValid bool, _ error) {
 	switch {
-	case !slices.ContainsFunc(step.Paths, isRead):
+	case !containsAny(paths, step.Paths):
 		return Version{}, false, nil
 	case key == RulesKey:
 		return p.readRules(step.Commit)

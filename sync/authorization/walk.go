@@ -87,12 +87,12 @@ func (w *walk) redeem(before, after Version, subjects []rules.Subject) (pulls []
 }
 
 // walk returns the last authorised version on the way to wanted. A version is authorised if the difference from an authorised one
-// needs nothing, or had its approvals. That one is usually the one before. It is an earlier one after a revert, and after a rebase,
+// needs nothing, or had its approvals. That one is usually the one before. It is an earlier one after a revert of what was held, and after a rebase,
 // whose commits were approved together.
 func (p *Pass) walk(ctx context.Context, key string, authorized point, wanted Version, paths []string) result {
 	w := walk{Pass: p, key: key, reached: []int{0}, entry: p.entryOf(key)}
 	w.entry.Used = slices.Clone(w.entry.Used)
-	if !authorized.isLost && len(ListEdits(authorized.Version, wanted)) == 0 {
+	if !authorized.isLost && len(ListEdits(authorized.Version, wanted)) == 0 && !p.hasCommitsFor(paths, authorized.commit) {
 		authorized.Version = wanted
 		return p.accept(w.entry, authorized)
 	}
@@ -178,7 +178,6 @@ func (w *walk) judge(ctx context.Context, from, to int) verdict {
 	query := Query{
 		Key:     w.key,
 		Digest:  manifest.Digest(edits...),
-		Before:  w.points[from+1].parent,
 		Head:    w.head,
 		Commits: after.merges,
 		Used:    w.entry.Used,
@@ -198,10 +197,17 @@ func (w *walk) judge(ctx context.Context, from, to int) verdict {
 		passed.subjects = append(passed.subjects, need.Subject)
 	}
 
+	// Say an approved merge closes SSH, and a push opens it again before the next poll. Together they change nothing, and need nothing.
+	newest := w.reached[len(w.reached)-1]
+	if len(passed.subjects) == 0 && from < newest {
+		if isOne, err := w.check.cfg.Reviews.IsOneMerge(ctx, query); !isOne {
+			return refused("it takes back an authorised change", err)
+		}
+	}
 	if len(passed.subjects) == 0 {
 		return passed
 	}
-	if pulls, isCovered := w.redeem(before.Version, after.Version, passed.subjects); isCovered && slices.Contains(w.reached, from) {
+	if pulls, isCovered := w.redeem(before.Version, after.Version, passed.subjects); isCovered && from == newest {
 		passed.pulls = pulls
 		return passed
 	}

@@ -17,7 +17,7 @@ import (
 // rulesWithApproval returns a quorate.yaml in which the creation of a cluster needs one approval from the given users.
 func rulesWithApproval(from string) string {
 	return "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n" +
-		"- {name: prod, paths: [one/**], approvals: [{risks: [in place], count: 1, from: [" + from + "]}]}\n"
+		"- {name: prod, paths: [one/**, two/**], approvals: [{risks: [in place], count: 1, from: [" + from + "]}]}\n"
 }
 
 // review sets the latest review of a user on pull request 7, for its current head. The pull request's timestamp stays.

@@ -73,7 +73,7 @@ func TestAnApprovalIsOfOneDifference(t *testing.T) {
 		"one change of the rules does not cover another": func(lab *approvalLab) {
 			for _, head := range []string{"d", "e"} {
 				files := labFiles("b")
-				files[rules.File] += "# " + head + "\n"
+				files[rules.File] += "adopt: [" + head + ".example.com]\n"
 				lab.propose(7, head, files)
 				lab.expect(head, statusUnapproved)
 

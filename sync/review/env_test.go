@@ -42,7 +42,7 @@ import (
 type fakeEnv struct {
 	bucket statetest.Bucket
 
-	kops            sketchtest.Kops
+	kops            planning.Kops
 	mu              sync.Mutex
 	commits         map[string]map[string]string // commit → unit path, or quorate.yaml → text
 	refs            map[string]string

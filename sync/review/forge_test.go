@@ -18,9 +18,11 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
 // A forge is a Git host without any branch protection, whose merges git makes. It also runs a service that follows its branch.
@@ -77,7 +79,7 @@ func newForge(t *testing.T, kind host.Kind, clusters ...string) *forge {
 		fakeEnv: newFakeEnv(t), t: t, kind: kind, dir: t.TempDir(), cache: t.TempDir(),
 		closed: map[int]host.PullRequest{}, mergedBy: map[string]int{}, applied: map[string]string{},
 	}
-	f.api = f
+	f.api, f.kops = f, previewingKops{sketchtest.New(t)}
 
 	f.git("init", "-q", "-b", "main")
 	f.write(rules.File, forgeRules)
@@ -89,6 +91,13 @@ func newForge(t *testing.T, kind host.Kind, clusters ...string) *forge {
 	f.restart()
 	f.poll()
 	return f
+}
+
+// previewingKops renders two commits in full, as the service does. A sketch lacks the manifests whose edits are classified.
+type previewingKops struct{ sketchtest.Kops }
+
+func (k previewingKops) Preview(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+	return bootfiles.TopologyBuilder{Renderer: k.Kops}.Preview(ctx, c)
 }
 
 func manifestPath(cluster string) string { return cluster + "/cluster.yaml" }
@@ -168,6 +177,7 @@ func (f *forge) close(number int) {
 
 func (f *forge) merge(number int, style mergeStyle) {
 	before, head := f.git("rev-parse", "main"), f.pulls[number].Head
+	diffBase := f.git("merge-base", before, head)
 	if style == rebase || style == rebaseAndMerge {
 		f.git("checkout", "-q", head)
 		f.git("rebase", "-q", "--force-rebase", "main")
@@ -197,7 +207,7 @@ func (f *forge) merge(number int, style mergeStyle) {
 	}
 
 	pr := f.pulls[number]
-	pr.Merged, pr.MergedAt = true, time.Now()
+	pr.Merged, pr.MergedAt, pr.DiffBase = true, time.Now(), diffBase
 	f.pulls[number] = pr
 	f.close(number)
 }

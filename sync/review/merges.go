@@ -86,6 +86,33 @@ func (s *Service) FindApproval(ctx context.Context, query authorization.Query) (
 	return found, nil
 }
 
+// IsOneMerge reports whether a single pull request has made a difference, in several commits.
+func (s *Service) IsOneMerge(ctx context.Context, query authorization.Query) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	defer cancel()
+
+	pr, err := s.findMerged(ctx, query.Commits)
+	if errors.Is(err, host.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+
+	objection, err := s.checkDiff(ctx, query, pr, pr.Head)
+	return objection == "" && err == nil, err
+}
+
+// findMerged returns the pull request that has merged the first of the commits that has one, or [host.ErrNotFound].
+func (s *Service) findMerged(ctx context.Context, commits []string) (host.PullRequest, error) {
+	for _, commit := range commits {
+		if pr, err := s.cfg.Host.Merged(ctx, s.cfg.Branch, commit); !errors.Is(err, host.ErrNotFound) {
+			return pr, err
+		}
+	}
+	return host.PullRequest{}, host.ErrNotFound
+}
+
 // listCandidates yields the pull requests that may have brought a difference.
 func (s *Service) listCandidates(ctx context.Context, query authorization.Query) func(func(host.PullRequest, error) bool) {
 	return func(yield func(host.PullRequest, error) bool) {
@@ -102,12 +129,8 @@ func (s *Service) listCandidates(ctx context.Context, query authorization.Query)
 			}
 		}
 
-		for _, commit := range query.Commits {
-			pr, err := s.cfg.Host.Merged(ctx, s.cfg.Branch, commit)
-			if !errors.Is(err, host.ErrNotFound) {
-				yield(pr, err)
-				return
-			}
+		if pr, err := s.findMerged(ctx, query.Commits); !errors.Is(err, host.ErrNotFound) {
+			yield(pr, err)
 		}
 	}
 }
@@ -159,7 +182,7 @@ func (s *Service) judgeMerge(ctx context.Context, query authorization.Query, pr 
 func (s *Service) findApproversOfDiff(
 	ctx context.Context, query authorization.Query, pr host.PullRequest, reviews []host.Review, known []rules.Approver,
 ) ([]rules.Approver, error) {
-	if query.Before == "" || !slices.ContainsFunc(reviews, func(review host.Review) bool { return review.Approved }) {
+	if !slices.ContainsFunc(reviews, func(review host.Review) bool { return review.Approved }) {
 		return known, nil
 	}
 
@@ -207,6 +230,19 @@ func (s *Service) checkApprovalOfDiff(
 		return "another base branch", nil
 	}
 
+	return s.checkDiff(ctx, query, pr, review.Commit)
+}
+
+// checkDiff returns why the host's diff of one head of a pull request is not the difference, or "" if it is.
+//
+// The diff begins where the host's does. From the last authorised commit, it would include an unapproved push that the pull request was
+// branched from, and that its reviewer never saw.
+func (s *Service) checkDiff(ctx context.Context, query authorization.Query, pr host.PullRequest, head string) (objection string, err error) {
+	if pr.DiffBase == "" {
+		if pr, err = s.cfg.Host.PullRequest(ctx, pr.Number); err != nil {
+			return "", err
+		}
+	}
 	if _, err := s.cfg.Repository.Fetch(ctx, "refs/heads/"+s.cfg.Branch, query.Head); err != nil {
 		return "", err
 	}
@@ -215,13 +251,13 @@ func (s *Service) checkApprovalOfDiff(
 	if _, err := s.cfg.Repository.Fetch(ctx, pr.HeadRef, pr.Head); errors.Is(err, gitrepo.ErrUnreachable) || errors.Is(err, gitrepo.ErrAuth) {
 		return "", err
 	}
-	base, err := s.cfg.Repository.MergeBase(query.Before, review.Commit)
+	base, err := s.cfg.Repository.MergeBase(pr.DiffBase, head)
 	if err != nil || base == "" {
 		return "earlier commit", err
 	}
 
 	var versions [2]authorization.Version
-	for i, commit := range []string{base, review.Commit} {
+	for i, commit := range []string{base, head} {
 		if versions[i], err = s.readVersion(ctx, query.Key, commit); err != nil {
 			return "", err
 		}

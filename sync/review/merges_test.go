@@ -93,6 +93,32 @@ func TestAnApprovalCountsOnce(t *testing.T) {
 	f.wantHeld("after a push of the same difference", prodName)
 }
 
+func TestAnApprovalWhileTheServiceIsDownCoversNoEarlierPush(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.turn(sshAccess, 1)
+
+	number := f.open(func() { f.turn(costTag, 1) })
+	f.approve(number)
+	f.merge(number, mergeCommit)
+	f.wantHeld("after the merge", prodName)
+}
+
+func TestAPushCannotTakeBackAMergeBeforeThePoll(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.openApproved(func() { f.turn(machineType, 1) }), squash)
+	f.turn(machineType, 0)
+	f.wantHeld("after the push", prodName)
+}
+
+func TestARebaseIsFreeIfItsCommitsCancelOut(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.open(func() {
+		f.edit(manifestPath(prodName), "maxSize: 6", "maxSize: 9")
+		f.edit(manifestPath(prodName), "maxSize: 9", "maxSize: 7")
+	}), rebase)
+	f.wantHeld("after the merge")
+}
+
 func TestAPushAfterTheApprovalIsHeld(t *testing.T) {
 	f := newForge(t, host.Gitea, prodName)
 	number := f.openApproved(func() { f.turn(machineType, 1) })
@@ -158,7 +184,9 @@ func (f *forge) serveGitLab(requests *atomic.Int32) http.Handler {
 	}
 
 	answer(project+"/repository/commits/{commit}/merge_requests", func(pr host.PullRequest) string { return "[" + describe(pr) + "]" })
-	answer(project+"/merge_requests/{number}", describe)
+	answer(project+"/merge_requests/{number}", func(pr host.PullRequest) string {
+		return fmt.Sprintf(`{"diff_refs": {"base_sha": %q}, `, pr.DiffBase) + describe(pr)[1:]
+	})
 	answer(project+"/merge_requests/{number}/notes", func(host.PullRequest) string { return "[]" })
 	answer(project+"/merge_requests/{number}/versions", func(pr host.PullRequest) string {
 		return fmt.Sprintf(`[{"head_commit_sha": %q, "created_at": %q}]`, pr.Head, pr.Updated.Format(time.RFC3339Nano))

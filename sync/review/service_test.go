@@ -410,7 +410,8 @@ func TestRulesChangeListsTheAffectedClusters(t *testing.T) {
 		d.push("a", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h}\n"))
 		d.propose(7, "b", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: '`|prod', paths: [two/**], after: [dev], soak: 30m}\n"))
 		d.propose(8, "c", withEnvironments("- {name: prod, paths: [two/**], after: [dev], soak: 2h}\n"))
-		d.propose(9, "d", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h} # as before\n"))
+		d.propose(9, "d", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 120m}\n"))
+		d.propose(10, "e", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h} # as before\n"))
 		d.startService(t)
 		advance(time.Second)
 		wantContains(t, "valid", d.status("b", "quorate/plan"), "success: quorate.yaml is valid, and changes the rules of one cluster")
@@ -419,6 +420,7 @@ func TestRulesChangeListsTheAffectedClusters(t *testing.T) {
 		if text := d.stickyComment(8, "plan"); strings.Contains(text, "The rules change") {
 			t.Errorf("the comment reports a rules change for an invalid rules file:\n%s", text)
 		}
+		wantContains(t, "a comment", d.status("e", "quorate/plan"), "success: no cluster is touched")
 		wantContains(t, "as before", d.status("d", "quorate/plan"), "success: quorate.yaml is valid, and means the same as before")
 		wantContains(t, "as before", d.stickyComment(9, "plan"), "`quorate.yaml` is valid, and no cluster gets different rules.")
 	})
@@ -459,7 +461,8 @@ func TestAPullRequestThatIsListedAfterItsMergeKeepsItsComment(t *testing.T) {
 func TestMovingAClusterOutOfItsEnvironmentNeedsItsApprovals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
-		const prod = "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n- {name: prod, paths: [prod/**], approvals: [{risks: [destructive], count: 2}]}\n"
+		const prod = "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n- {name: prod, paths: [prod/**], approvals: [{risks: [destructive], count: 2}]}\n" +
+			"- {name: other, paths: ['**']}\n"
 		d.push("a", map[string]string{rules.File: prod, "prod": clusterManifest("one.example.com")})
 		d.propose(7, "b", map[string]string{rules.File: prod, "old": clusterManifest("one.example.com")})
 		d.startService(t)

@@ -152,6 +152,8 @@ func (r Rules) FindUncovered(manifests map[string]string) (problems []desired.Pr
 		if path := manifests[name]; !r.Covers(path) {
 			problems = append(problems, desired.Problem{
 				File:     File,
+				Line:     1,
+				Column:   1,
 				Severity: desired.Error,
 				Message: fmt.Sprintf(`%s is in no environment, because no paths match %s; correct them, or end with an environment for paths: ["**"]`,
 					name, path),

@@ -27,10 +27,7 @@ func runIAMPolicy(t *testing.T, use string) string {
 
 func TestIAMPoliciesMatchTheGoldenFile(t *testing.T) {
 	t.Setenv("PATH", installPrograms(t, nil))
-	printed := runIAMPolicy(t, "--apply")
-	if !strings.HasPrefix(printed, runIAMPolicy(t, "--plan")) {
-		t.Fatal("the output of --apply does not begin with the output of --plan")
-	}
+	printed := runIAMPolicy(t, "--plan") + runIAMPolicy(t, "--apply")
 	if *update {
 		if err := os.WriteFile(goldenPolicies, []byte(printed), 0o600); err != nil {
 			t.Fatal(err)

@@ -329,7 +329,11 @@ func (c *cluster) owed(b *balancer) int {
 		nodes := slices.Compact(slices.Sorted(slices.Values(pods)))
 		owed = min(owed, len(nodes)+max(0, appReplicas-len(pods)))
 	}
+	return c.limitToWanted(b, owed)
+}
 
+// limitToWanted lowers a number of targets to that of the nodes which the load balancer's groups want.
+func (c *cluster) limitToWanted(b *balancer, owed int) int {
 	for _, recent := range c.operator.recentCommits() {
 		wanted := 0
 		for _, g := range c.groups {
@@ -410,7 +414,7 @@ func (c *cluster) findLostTargets() string {
 			}
 		}
 
-		if deaf != nil && healthy < b.healthyBefore && !c.operator.head().ignores(b) {
+		if deaf != nil && healthy < c.limitToWanted(b, b.healthyBefore) && !c.operator.head().ignores(b) {
 			return fmt.Sprintf("%s has %d of %d healthy targets, because %s fails its health check", b.name, healthy, b.healthyBefore, deaf.name)
 		}
 	}

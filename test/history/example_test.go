@@ -188,6 +188,11 @@ func (p policy) rules() string {
 		return encodeYAML(fields{"apiVersion": file["apiVersion"], "kind": file["kind"]})
 	}
 
+	// The operator pushes, and there is no Git host on which to approve.
+	for _, environment := range file["environments"].([]any) {
+		delete(environment.(fields), "approvals")
+	}
+
 	window := prod["windows"].([]any)[0].(fields)
 	window["from"] = p.Opens.In(berlinWinter).Format("15:04")
 	window["to"] = p.Closes.In(berlinWinter).Format("15:04")

@@ -43,7 +43,7 @@ func TestListEdits(t *testing.T) {
 			name:   "a text that reads like two fields does not hide the second",
 			before: cluster + "spec: {a: 'x b:y'}",
 			after:  cluster + "spec: {a: x, b: y}",
-			want:   []string{"Cluster spec.a: x b:y → x", "Cluster spec.b: set to y"},
+			want:   []string{"Cluster spec.a: (not shown) → x", "Cluster spec.b: set to y"},
 		},
 		{
 			name:   "an anchor that moves changes the field of its alias",

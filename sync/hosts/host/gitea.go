@@ -130,6 +130,8 @@ func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 		URL:     pr.HTMLURL,
 		Closed:  pr.State == gitea.StateClosed,
 		Merged:  pr.HasMerged,
+
+		DiffBase: pr.MergeBase,
 	}
 	if pr.HasMerged && pr.Merged != nil {
 		out.MergedBy = giteaLogin(pr.MergedBy)

@@ -178,6 +178,7 @@ func convertGitHubPullRequest(pr *github.PullRequest) PullRequest {
 		Fork:    pr.GetHead().GetRepo().GetID() != pr.GetBase().GetRepo().GetID(),
 		Updated: pr.GetUpdatedAt().Time,
 
+		DiffBase: pr.GetBase().GetSHA(),
 		Closed:   pr.GetState() == "closed",
 		Merged:   pr.MergedAt != nil,
 		MergedBy: pr.GetMergedBy().GetLogin(),

@@ -168,7 +168,10 @@ func (h *gitLab) getPullRequest(ctx context.Context, number int) (PullRequest, e
 	if err != nil || mr == nil {
 		return PullRequest{}, err
 	}
-	return convertGitLabMergeRequest(&mr.BasicMergeRequest), nil
+
+	pr := convertGitLabMergeRequest(&mr.BasicMergeRequest)
+	pr.DiffBase = mr.DiffRefs.BaseSha
+	return pr, nil
 }
 
 func (h *gitLab) branchTip(ctx context.Context, branch string) (string, error) {

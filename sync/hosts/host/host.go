@@ -90,6 +90,8 @@ type PullRequest struct {
 	Base    string // branch to merge into
 	// BaseCommit is the tip of Base when the list was made.
 	BaseCommit string
+	// DiffBase is the commit of Base against which the host shows the diff. It stays after the merge. GitLab's lists lack it.
+	DiffBase string
 
 	// Closed is set if it was closed or merged. A host may not say who has merged it, or when.
 	Closed, Merged bool

@@ -57,7 +57,7 @@ func TestTheRisksBetweenTwoCommits(t *testing.T) {
 		"a setting of etcd affects quorum":                 {merged: replace("  - name: main\n", "  - name: main\n    memoryRequest: 200Mi\n"), want: "[in place quorum-affecting]"},
 		"an upgrade replaces all nodes":                    {merged: upgrade, want: "[in place rolling quorum-affecting]"},
 		"so does its revert, although AWS would refuse it": {base: upgrade, want: "[in place rolling quorum-affecting]"},
-		"a refreshed image rolls, whatever AWS has now":    {merged: annotate("quorate.dev/refresh-image: a"), want: "[in place rolling quorum-affecting]"},
+		"a refreshed image rolls, whatever AWS has now":    {merged: annotate("quorate.dev/refresh-image: a"), want: "[rolling quorum-affecting]"},
 		"a removed group is destroyed":                     {base: addGroup, want: "[in place rolling destructive]"},
 		"a grant is a security change":                     {merged: grant, want: "[in place security]"},
 		"a looser safeguard counts as a roll":              {merged: addToWorkers("rollingUpdate: {maxUnavailable: 3}"), want: "[in place rolling]"},

@@ -128,7 +128,7 @@ var workerGatePromises = []promise{
 		name:  "the worker gate lets a target follow its pod",
 		rule:  "rest|false-alarm",
 		needs: `with=local-service.* ` + rollsWorkers,
-		edits: []edit{never(workerGate, "case isComplete && lost+draining == 1:")},
+		edits: []edit{never(workerGate, "case isComplete && departures == 1:")},
 	},
 	{
 		name:  "the worker gate waits until that target is back",

@@ -1,0 +1,11 @@
+package authorization
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/test/framework/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "authorized.json", Confirmation{})
+}
