@@ -2,6 +2,7 @@ package sync
 
 import (
 	"cmp"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/backups"

@@ -40,6 +40,7 @@ func (f fakeKMS) ListGrants(_ context.Context, in *kms.ListGrantsInput, _ ...fun
 	return out, nil
 }
 
+//nolint:revive // the name is the SDK's
 func (fakeKMS) GetEbsDefaultKmsKeyId(context.Context, *ec2.GetEbsDefaultKmsKeyIdInput, ...func(*ec2.Options)) (*ec2.GetEbsDefaultKmsKeyIdOutput, error) {
 	return &ec2.GetEbsDefaultKmsKeyIdOutput{KmsKeyId: aws.String("alias/aws/ebs")}, nil
 }

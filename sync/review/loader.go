@@ -340,12 +340,13 @@ func (l *loader) readRulebook(base string, baseline authorization.Baseline) (bas
 	if authorized, isBehind := baseline[authorization.RulesKey]; isBehind {
 		file, err = rulesFile{exists: true, text: authorized.Rules}, nil
 	}
-	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) {
+	isTooLarge := errors.Is(err, gitrepo.ErrTooLarge)
+	if err != nil && !isTooLarge {
 		return baseRulebook{}, err
 	}
 
 	parsed, problems := file.parse()
-	if err != nil || len(problems) > 0 {
+	if isTooLarge || len(problems) > 0 {
 		return baseRulebook{baseRulesInvalid: true, baseline: baseline}, nil
 	}
 	return baseRulebook{baseRules: parsed, baseRulesText: file.text, baseline: baseline}, nil

@@ -288,7 +288,7 @@ func testPullRequests(t *testing.T, g fixture) {
 		if !strings.Contains(got.URL, fmt.Sprint(number)) || !strings.HasSuffix(got.HeadRef, fmt.Sprintf("/%d/head", number)) {
 			t.Errorf("URL = %s, HeadRef = %s; want the pull request's number in both", got.URL, got.HeadRef)
 		}
-		got.URL, got.HeadRef, got.Updated = "", "", time.Time{}
+		got.URL, got.HeadRef, got.DiffBase, got.Updated = "", "", "", time.Time{}
 		want := host.PullRequest{Number: number, Head: head, Base: "main", BaseCommit: g.mainTip(t), Author: c.author, Fork: c.fork}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("pull request by %s (-want +got):\n%s", c.author, diff)
