@@ -55,7 +55,7 @@ func TestKubernetesReportsSystemPodStatus(t *testing.T) {
 		return err == nil && find("coredns").Ready && find("kube-apiserver-one").Ready && find("homeless").Problem != "is pending", err
 	})
 	want := kube.Pod{Name: "kube-system/kube-apiserver-one", Node: "one", Workload: "kube-system/Pod/kube-apiserver-one", Component: "kube-apiserver", Critical: true, Ready: true}
-	if diff := cmp.Diff(want, find("kube-apiserver-one"), cmpopts.IgnoreFields(kube.Pod{}, "Created")); diff != "" {
+	if diff := cmp.Diff(want, find("kube-apiserver-one"), cmpopts.IgnoreFields(kube.Pod{}, "Created", "Address")); diff != "" {
 		t.Errorf("pod (-want +got):\n%s", diff)
 	}
 	if version, _ := cluster.ServerVersion(); !strings.HasPrefix(version, "v") || find("indifferent").Critical { // an API server built from source does not know its exact version

@@ -67,6 +67,10 @@ type Query struct {
 	// Head is the newest commit of the branch. The merge that has completed the difference ends at one of Commits.
 	Head    string
 	Commits []string
+	// FirstCommits is like Commits, for the first of several commits that are judged together. Otherwise it is nil.
+	FirstCommits []string
+	// Recurs is set if the branch has the same version again later. A comment that has shown it then speaks of the later one.
+	Recurs bool
 	// Used has the pull requests that must not count.
 	Used []int
 }

@@ -193,7 +193,7 @@ func (p *Pass) describeHold(judged result, wanted desired.Cluster, results map[s
 	if book := p.book.refusal; book.isSet() && len(environment.Approvals) > 0 && (book.err == nil || !why.isSet()) {
 		book.missing = "it edits " + rules.File + ", " + book.missing
 		if why.missing != "" {
-			book.missing += "; commit " + printable.ShortHash(why.commit) + " is held too: " + why.missing
+			book.missing += "; for the manifests of commit " + printable.ShortHash(why.commit) + ", " + why.missing
 		}
 		why, since = book, p.book.entry.HeldSince
 	}

@@ -71,12 +71,23 @@ type credit struct {
 	pulls    []int
 }
 
-// redeem returns the pull requests of the credits, if they add up to the difference between two versions, and cover its risks.
+// redeem returns the pull requests of the credits, if they add up to the difference between two versions, and cover its risks. What was
+// free may have been reverted since. What was approved must be there in full.
 func (w *walk) redeem(before, after Version, subjects []rules.Subject) (pulls []int, isCovered bool) {
+	net := ListEdits(before, after)
+	isKept := func(edit manifest.Edit) bool {
+		return slices.ContainsFunc(net, func(other manifest.Edit) bool {
+			common := min(len(edit.Path), len(other.Path))
+			return slices.Equal(edit.Path[:common], other.Path[:common])
+		})
+	}
+
 	var replayed any = before.fields()
 	for _, earned := range w.credits {
 		for _, edit := range earned.edits {
-			replayed = edit.Apply(replayed)
+			if len(earned.pulls) > 0 || isKept(edit) {
+				replayed = edit.Apply(replayed)
+			}
 		}
 		subjects = lists.Subtract(subjects, earned.subjects)
 		pulls = append(pulls, earned.pulls...)
@@ -130,7 +141,7 @@ func (p *Pass) walk(ctx context.Context, key string, authorized point, wanted Ve
 
 // reach authorises a point, or returns why the difference from the newest authorised one does not pass.
 func (w *walk) reach(ctx context.Context, to int) (why refusal) {
-	for _, from := range slices.Backward(w.reached[max(0, len(w.reached)-maxRebased):]) {
+	for _, from := range slices.Backward(w.listStarts()) {
 		judged := w.judge(ctx, from, to)
 		if judged.isSet() {
 			if !why.isSet() || judged.err != nil {
@@ -149,6 +160,8 @@ func (w *walk) reach(ctx context.Context, to int) (why refusal) {
 		return refusal{}
 	}
 
+	why.err = cmp.Or(why.err, w.takeBackRebase(ctx, to))
+
 	// A rebase adds several commits, which pass only together.
 	for from := to - 1; from > w.reached[len(w.reached)-1] && to-from <= maxRebased; from-- {
 		alone := w.judge(ctx, from, to)
@@ -159,6 +172,45 @@ func (w *walk) reach(ctx context.Context, to int) (why refusal) {
 		}
 	}
 	return why
+}
+
+// listStarts returns the authorised points at which a merge may have begun. None begins before a merge that had its approvals.
+func (w *walk) listStarts() []int {
+	approved := slices.IndexFunc(w.reached, func(i int) bool { return w.points[i].commit == w.entry.Commit })
+	return w.reached[max(0, approved, len(w.reached)-maxRebased):]
+}
+
+// newQuery describes the difference between two points, apart from its needs.
+func (w *walk) newQuery(from, to int) Query {
+	after := w.points[to]
+	query := Query{
+		Key:     w.key,
+		Digest:  Digest(w.points[from].Version, after.Version),
+		Head:    w.head,
+		Commits: after.merges,
+		Recurs:  slices.ContainsFunc(w.points[to+1:], func(later point) bool { return later.identity() == after.identity() }),
+		Used:    w.entry.Used,
+	}
+	if from < w.reached[len(w.reached)-1] {
+		query.FirstCommits = w.points[from+1].merges
+	}
+	return query
+}
+
+// takeBackRebase makes the first commits of a rebase fail with its last. Say a pull request raises maxSize, and then opens SSH. If the
+// first commit stayed authorised, the revert of the pull request would lower maxSize, and be held too.
+func (w *walk) takeBackRebase(ctx context.Context, to int) error {
+	starts := w.listStarts()
+	for _, from := range slices.Backward(starts[:len(starts)-1]) {
+		isOne, err := w.check.cfg.Reviews.IsOneMerge(ctx, w.newQuery(from, to))
+		if isOne {
+			w.reached = w.reached[:slices.Index(w.reached, from)+1]
+		}
+		if isOne || err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // A verdict is the result for one difference. It has passed unless its refusal is set.
@@ -175,13 +227,7 @@ func (w *walk) judge(ctx context.Context, from, to int) verdict {
 	}
 
 	edits := ListEdits(before.Version, after.Version)
-	query := Query{
-		Key:     w.key,
-		Digest:  manifest.Digest(edits...),
-		Head:    w.head,
-		Commits: after.merges,
-		Used:    w.entry.Used,
-	}
+	query := w.newQuery(from, to)
 
 	var err error
 	query.Needs, query.MayNeed, err = w.listNeeds(ctx, before, after, len(edits) > 0)

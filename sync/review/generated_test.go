@@ -45,9 +45,11 @@ type merger struct {
 	*forge
 	random *rand.Rand
 	all    []setting
-	// head is what the branch has. unapproved are those of its settings that no one has approved.
+	// head is what the branch has. unapproved has the settings of the pushes and merges that lacked an approval, with the commit.
 	head       settings
-	unapproved map[setting]bool
+	unapproved map[setting]string
+	// behindHold are the settings that have changed since their cluster got such a commit.
+	behindHold map[setting]bool
 	// proposed has what each open pull request sets.
 	proposed map[int]settings
 	// mayRelease has the clusters for which a pull request was approved while they had unapproved settings.
@@ -67,7 +69,8 @@ func TestGeneratedMergesAreHeldExactlyIfTheyLackApprovals(t *testing.T) {
 			m := merger{
 				forge:  newForge(t, []host.Kind{host.GitHub, host.GitLab, host.Gitea}[seed%3], clusters...),
 				random: rand.New(rand.NewPCG(uint64(seed), 0)),
-				head:   settings{}, unapproved: map[setting]bool{}, proposed: map[int]settings{}, mayRelease: map[int][]string{},
+				head:   settings{}, unapproved: map[setting]string{}, behindHold: map[setting]bool{},
+				proposed: map[int]settings{}, mayRelease: map[int][]string{},
 			}
 			for _, cluster := range clusters {
 				m.all = append(m.all, setting{cluster, machineType}, setting{cluster, sshAccess}, setting{cluster, costTag})
@@ -99,7 +102,7 @@ func (m *merger) set(s setting, value int) {
 
 // pickSetting returns a setting whose value on the branch is approved, or is not.
 func (m *merger) pickSetting(isUnapproved bool) (setting, bool) {
-	candidates := slices.DeleteFunc(slices.Clone(m.all), func(s setting) bool { return m.unapproved[s] != isUnapproved })
+	candidates := slices.DeleteFunc(slices.Clone(m.all), func(s setting) bool { return (m.unapproved[s] != "") != isUnapproved })
 	if len(candidates) == 0 {
 		return setting{}, false
 	}
@@ -110,7 +113,7 @@ func (m *merger) pickSetting(isUnapproved bool) (setting, bool) {
 func (m *merger) pickPull() (int, bool) {
 	for number, wanted := range m.proposed {
 		for s, value := range wanted {
-			if _, isOpen := m.proposed[number]; isOpen && (m.head[s] == value || m.unapproved[s]) {
+			if _, isOpen := m.proposed[number]; isOpen && (m.head[s] == value || m.unapproved[s] != "") {
 				m.close(number)
 				delete(m.proposed, number)
 			}
@@ -125,11 +128,15 @@ func (m *merger) pickPull() (int, bool) {
 }
 
 func (m *merger) propose() {
+	if _, found := m.pickSetting(false); !found {
+		return
+	}
+
 	wanted := settings{}
 	number := m.open(func() {
 		for range 1 + m.random.IntN(3) {
-			s, _ := m.pickSetting(false) // a cost tag is never unapproved
-			if _, isSet := wanted[s]; !isSet {
+			s, found := m.pickSetting(false)
+			if _, isSet := wanted[s]; found && !isSet {
 				wanted[s] = 1 - m.head[s]
 				m.set(s, wanted[s])
 			}
@@ -170,45 +177,90 @@ func (m *merger) mergeOne() {
 		return
 	}
 
+	wanted, isApproved := m.proposed[number], len(m.reviews[number]) > 0
+	if !isApproved && !m.prepareUnapproved(wanted) {
+		return
+	}
+
 	style := m.pickStyle()
 	m.t.Logf("#%d is merged by %s", number, style)
 	m.merge(number, style)
-
-	// A merge is judged as a whole, so its free edits wait with the others.
-	for s, value := range m.proposed[number] {
-		m.head[s] = value
-		if s.isRisky[value] && len(m.reviews[number]) == 0 {
-			m.unapproved[s] = true
-		}
-	}
 	delete(m.proposed, number)
+	m.land(wanted, isApproved)
 
 	// Whether the reviewer was shown all that is held depends on the commits since, so the service may decide either way.
 	if len(m.mayRelease[number]) > 0 {
 		holds := m.poll()
-		maps.DeleteFunc(m.unapproved, func(s setting, _ bool) bool {
+		maps.DeleteFunc(m.unapproved, func(s setting, _ string) bool {
 			return slices.Contains(m.mayRelease[number], s.cluster) && !holds[s.cluster].Reason.IsSet()
 		})
 	}
 }
 
-func (m *merger) pushOne() {
-	s, _ := m.pickSetting(false)
-	m.head[s] = 1 - m.head[s]
-	m.t.Logf("a push sets %v to %d", s, m.head[s])
-	m.set(s, m.head[s])
-	if s.isRisky[m.head[s]] {
-		m.unapproved[s] = true
+// prepareUnapproved reports whether the result of landing values without an approval is beyond doubt. It is not if they undo what has
+// never been authorised. It closes the approved pull requests that set the same, because that very difference has its approvals.
+func (m *merger) prepareUnapproved(values settings) bool {
+	for s := range values {
+		if m.behindHold[s] && slices.Contains(m.listHeld(), s.cluster) {
+			return false
+		}
+	}
+
+	for number, wanted := range m.proposed {
+		for s := range values {
+			if _, overlaps := wanted[s]; overlaps && len(m.reviews[number]) > 0 && m.proposed[number] != nil {
+				m.close(number)
+				delete(m.proposed, number)
+			}
+		}
+	}
+	return true
+}
+
+// land records a push or a merge. It is judged as a whole for each cluster, so its free edits wait with the others.
+func (m *merger) land(values settings, isApproved bool) {
+	held := m.listHeld()
+	maps.DeleteFunc(m.behindHold, func(s setting, _ bool) bool { return !slices.Contains(held, s.cluster) })
+
+	lacksApproval := map[string]bool{}
+	for s, value := range values {
+		m.head[s], m.behindHold[s] = value, slices.Contains(held, s.cluster)
+		lacksApproval[s.cluster] = lacksApproval[s.cluster] || (s.isRisky[value] && !isApproved)
+	}
+	for s := range values {
+		if lacksApproval[s.cluster] {
+			m.unapproved[s] = m.git("rev-parse", "main")
+		}
 	}
 }
 
-func (m *merger) revertOne() {
-	if s, found := m.pickSetting(true); found {
-		m.t.Logf("a push reverts %v", s)
-		m.head[s] = 1 - m.head[s]
-		m.set(s, m.head[s])
-		delete(m.unapproved, s)
+func (m *merger) pushOne() {
+	s, found := m.pickSetting(false)
+	if values := (settings{s: 1 - m.head[s]}); found && m.prepareUnapproved(values) {
+		m.t.Logf("a push sets %v", values)
+		m.set(s, values[s])
+		m.land(values, false)
 	}
+}
+
+// revertOne takes back, in one commit, what an unapproved push or merge has done to one cluster.
+func (m *merger) revertOne() {
+	picked, found := m.pickSetting(true)
+	if !found {
+		return
+	}
+
+	before, commit := m.git("rev-parse", "main"), m.unapproved[picked]
+	for _, s := range m.all {
+		if s.cluster == picked.cluster && m.unapproved[s] == commit {
+			m.t.Logf("a push reverts %v", s)
+			m.head[s] = 1 - m.head[s]
+			m.set(s, m.head[s])
+			delete(m.unapproved, s)
+		}
+	}
+	m.git("reset", "-q", "--soft", before)
+	m.commit()
 }
 
 // releaseOne approves all that is held, in a pull request that changes nothing.
@@ -260,7 +312,7 @@ func (m *merger) verify() {
 	holds := m.wantHeld("after these events", m.listHeld()...)
 
 	for s := range m.unapproved {
-		if kept := m.git("show", holds[s.cluster].Commit+":"+manifestPath(s.cluster)); strings.Contains(kept, s.values[m.head[s]]) {
+		if kept := m.git("show", holds[s.cluster].Commit+":"+manifestPath(s.cluster)); s.isRisky[m.head[s]] && strings.Contains(kept, s.values[m.head[s]]) {
 			m.t.Fatalf("%v is applied without an approval", s)
 		}
 	}

@@ -79,6 +79,14 @@ func (s *Service) FindApproval(ctx context.Context, query authorization.Query) (
 		}
 		judged = append(judged, pr.Number)
 
+		isOther, err := s.beginsElsewhere(ctx, query, pr)
+		if err != nil {
+			return authorization.Approval{}, err
+		}
+		if isOther {
+			continue
+		}
+
 		if found, err = s.judgeMerge(ctx, query, pr); err != nil || found.Missing == "" {
 			return found, err
 		}
@@ -99,8 +107,21 @@ func (s *Service) IsOneMerge(ctx context.Context, query authorization.Query) (bo
 		return false, err
 	}
 
+	if isOther, err := s.beginsElsewhere(ctx, query, pr); isOther || err != nil {
+		return false, err
+	}
+
 	objection, err := s.checkDiff(ctx, query, pr, pr.Head)
 	return objection == "" && err == nil, err
+}
+
+// beginsElsewhere reports whether another pull request has brought the first of the commits that are judged together.
+func (s *Service) beginsElsewhere(ctx context.Context, query authorization.Query, pr host.PullRequest) (bool, error) {
+	first, err := s.findMerged(ctx, query.FirstCommits)
+	if errors.Is(err, host.ErrNotFound) {
+		return false, nil
+	}
+	return first.Number != pr.Number, err
 }
 
 // findMerged returns the pull request that has merged the first of the commits that has one, or [host.ErrNotFound].
@@ -116,14 +137,17 @@ func (s *Service) findMerged(ctx context.Context, commits []string) (host.PullRe
 // listCandidates yields the pull requests that may have brought a difference.
 func (s *Service) listCandidates(ctx context.Context, query authorization.Query) func(func(host.PullRequest, error) bool) {
 	return func(yield func(host.PullRequest, error) bool) {
-		for _, number := range lists.Subtract(s.cfg.Shown.listShowing(query.Key, query.Digest), query.Used) {
-			pr, err := s.cfg.Host.PullRequest(ctx, number)
+		showing := lists.Subtract(s.cfg.Shown.listShowing(query.Key, query.Digest), query.Used)
+		if query.Recurs {
+			showing = nil
+		}
 
-			// The host may list it as open for a moment after the merge. One without changes of its own releases others only by its merge.
-			mayBeMerged := !pr.Closed && s.cfg.Shown.find(number).Difference != ""
-			isJustMerged := pr.Merged && (pr.MergedAt.IsZero() || time.Since(pr.MergedAt) < rollouts.MergeIndexTime)
-			isRelease := pr.Merged && s.cfg.Shown.find(number).Difference == ""
-			isCandidate := pr.Base == s.cfg.Branch && (mayBeMerged || isJustMerged || isRelease)
+		for _, number := range showing {
+			pr, err := s.cfg.Host.PullRequest(ctx, number)
+			isCandidate := false
+			if err == nil && pr.Base == s.cfg.Branch {
+				isCandidate, err = s.mayHaveBrought(ctx, query, pr)
+			}
 			if (isCandidate || err != nil) && !errors.Is(err, host.ErrNotFound) && !yield(pr, err) {
 				return
 			}
@@ -133,6 +157,30 @@ func (s *Service) listCandidates(ctx context.Context, query authorization.Query)
 			yield(pr, err)
 		}
 	}
+}
+
+// mayHaveBrought reports whether a pull request that has shown a difference is merged, although the host may not say so yet.
+func (s *Service) mayHaveBrought(ctx context.Context, query authorization.Query, pr host.PullRequest) (bool, error) {
+	// One without changes of its own releases others, and only by its merge.
+	if onlyReleases := s.cfg.Shown.find(pr.Number).Difference == ""; onlyReleases || pr.Closed {
+		isRecent := pr.MergedAt.IsZero() || time.Since(pr.MergedAt) < rollouts.MergeIndexTime
+		return pr.Merged && (onlyReleases || isRecent), nil
+	}
+
+	// The host may list it as open for a moment after the merge. The branch then has all that it would bring.
+	if _, err := s.cfg.Repository.Fetch(ctx, "refs/heads/"+s.cfg.Branch, query.Head); err != nil {
+		return false, err
+	}
+	if _, err := s.cfg.Repository.Fetch(ctx, pr.HeadRef, pr.Head); err != nil {
+		return false, err
+	}
+	merged, err := s.cfg.Repository.Merge(query.Head, pr.Head)
+	if err != nil || len(merged.Conflicts) > 0 {
+		return false, nil //nolint:nilerr // what cannot be merged has not been
+	}
+
+	digest, err := s.digestBetween(ctx, query.Key, query.Head, merged.Commit)
+	return digest == "" && err == nil, err
 }
 
 // judgeMerge counts the approvals of one pull request for a difference. An approval counts if the comment showed that difference at the
@@ -256,16 +304,21 @@ func (s *Service) checkDiff(ctx context.Context, query authorization.Query, pr h
 		return "earlier commit", err
 	}
 
-	var versions [2]authorization.Version
-	for i, commit := range []string{base, head} {
-		if versions[i], err = s.readVersion(ctx, query.Key, commit); err != nil {
-			return "", err
-		}
+	digest, err := s.digestBetween(ctx, query.Key, base, head)
+	if err != nil || digest == query.Digest {
+		return "", err
 	}
-	if authorization.Digest(versions[0], versions[1]) != query.Digest {
-		return "another difference", nil
+	return "another difference", nil
+}
+
+// digestBetween returns the digest of what two commits say of a cluster or of the rules.
+func (s *Service) digestBetween(ctx context.Context, key, from, to string) (string, error) {
+	before, err := s.readVersion(ctx, key, from)
+	if err != nil {
+		return "", err
 	}
-	return "", nil
+	after, err := s.readVersion(ctx, key, to)
+	return authorization.Digest(before, after), err
 }
 
 // readVersion returns what a commit says of a cluster or of the rules.

@@ -110,6 +110,27 @@ func TestAPushCannotTakeBackAMergeBeforeThePoll(t *testing.T) {
 	f.wantHeld("after the push", prodName)
 }
 
+func TestTheRevertOfAnUnapprovedRebaseEndsItsHold(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.open(func() {
+		f.edit(manifestPath(prodName), "maxSize: 6", "maxSize: 9")
+		f.turn(sshAccess, 1)
+	}), rebase)
+	f.wantHeld("after the merge", prodName)
+
+	f.git("revert", "--no-commit", "HEAD~2..HEAD")
+	f.commit()
+	f.wantHeld("after its revert")
+}
+
+func TestAnOpenPullRequestApprovesNoPush(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.turn(machineType, 1)
+	f.turn(machineType, 0)
+	f.openApproved(func() { f.turn(machineType, 1) })
+	f.wantHeld("after a push and its revert")
+}
+
 func TestARebaseIsFreeIfItsCommitsCancelOut(t *testing.T) {
 	f := newForge(t, host.Gitea, prodName)
 	f.merge(f.open(func() {

@@ -58,6 +58,8 @@ func TestTheRisksBetweenTwoCommits(t *testing.T) {
 		"an upgrade replaces all nodes":                    {merged: upgrade, want: "[in place rolling quorum-affecting]"},
 		"so does its revert, although AWS would refuse it": {base: upgrade, want: "[in place rolling quorum-affecting]"},
 		"a refreshed image rolls, whatever AWS has now":    {merged: annotate("quorate.dev/refresh-image: a"), want: "[rolling quorum-affecting]"},
+		"pruning again deletes whatever was kept":          {base: annotate(`quorate.dev/prune: "false"`), want: "[rolling destructive]"},
+		"so does the end of an override":                   {base: annotate("quorate.dev/lifecycle-overrides: Subnet=Ignore"), want: "[rolling destructive]"},
 		"a removed group is destroyed":                     {base: addGroup, want: "[in place rolling destructive]"},
 		"a grant is a security change":                     {merged: grant, want: "[in place security]"},
 		"a looser safeguard counts as a roll":              {merged: addToWorkers("rollingUpdate: {maxUnavailable: 3}"), want: "[in place rolling]"},
