@@ -139,11 +139,13 @@ func (set *clusterSet) clustersToManage(units map[string]manifests.Unit) map[str
 			}
 		}
 
-		// The inventory may have been lost. Such a cluster cannot be found in AWS, but must not drop out of the status.
+		// A start without an inventory may have lost it. Such a cluster cannot be found in AWS, but must not drop out of the status.
+		// One that appears later is new, and its unknown health is no reason for an alarm.
 		for _, name := range unit.Names {
 			_, isListed := set.inventory[name]
 			_, isCopy := unit.Duplicates[name] // it may be another shard's
-			if _, taken := all[name]; !taken && !isListed && !isCopy {
+			mayRun := (set.units == nil && len(set.inventory) == 0) || set.clusters[name] != nil
+			if _, taken := all[name]; !taken && !isListed && !isCopy && mayRun {
 				all[name] = managedCluster{want: desired.Cluster{Name: name}, unit: path, skipErr: skip}
 			}
 		}
