@@ -257,3 +257,11 @@ func TestAGitLabPipelineWithoutOurJobsApprovesNothing(t *testing.T) {
 	f.merge(f.open(func() { f.turn(sshAccess, 1) }), mergeCommit)
 	wantContains(t, "reason", f.wantHeld("after an unapproved merge", prodName)[prodName].Reason.String(), "in #2", "security")
 }
+
+func TestAnApprovalWithoutATimeCountsIfItFollowsThePlan(t *testing.T) {
+	f := newForge(t, host.GitLab, prodName)
+	number := f.openApproved(func() { f.turn(sshAccess, 1) })
+	f.reviews[number][0].At = time.Time{}
+	f.review()
+	wantContains(t, "status", f.status(f.pulls[number].Head, "quorate/approvals"), "success: approved by ada")
+}

@@ -146,7 +146,8 @@ func (s *ShownPlans) find(number int) shownPlan {
 func (p shownPlan) seenBy(review host.Review) []rules.Subject {
 	var seen []rules.Subject
 	for subject, prior := range p.Subjects {
-		if review.At.After(prior[review.Author]) {
+		// An older GitLab may not say when a review was given.
+		if earlier, hadReviewed := prior[review.Author]; !hadReviewed || review.At.After(earlier) {
 			seen = append(seen, subject)
 		}
 	}
