@@ -61,6 +61,12 @@ func (c Change) ReplacesKarpenterNodes() bool {
 // OwnObjectsRef refers to the file in which kops keeps the Kubernetes objects that are among the manifests.
 var OwnObjectsRef = topology.StoreFile{Path: "clusteraddons/default"}.Ref()
 
+// RevokesAccess reports whether the change makes the control plane delete an object that [addons.Revoke] has named.
+func (c Change) RevokesAccess() bool {
+	return c.Ref == addons.ChannelRef && !c.RestoresChannel() &&
+		slices.ContainsFunc(addons.ParseChannel(c.Want), func(entry addons.Entry) bool { return len(entry.Revocations()) > 0 })
+}
+
 // RestoresChannel reports whether the change only takes back what [addons.SpareNodes] or [addons.Revoke] had edited.
 func (c Change) RestoresChannel() bool {
 	if c.Ref != addons.ChannelRef || c.Effect != InPlace {

@@ -396,7 +396,7 @@ func describeStop(result reconcile.Result) error {
 		return fmt.Errorf("stopped: %s", result.Status.SyncReason())
 	case result.Verdict != nil && result.Verdict.Reason.Override != "":
 		message := "stopped by " + rules.File + ": " + result.Verdict.Reason.Cause()
-		return errorWithHint(message, "If it is urgent, add --confirm "+result.Verdict.Reason.Override)
+		return errorWithHint(message, "Run the command again once the rules allow it, or pass them with --confirm "+result.Verdict.Reason.Override)
 	case result.Report.State() == apply.Failed:
 		return errorWithHint(result.Report.Reason(), result.Planned.OverrideHint())
 	}

@@ -53,7 +53,7 @@ func readLocalRules(ctx context.Context, cluster desired.Cluster, healthySince m
 	for _, other := range all.clusters {
 		state := rules.ClusterState{Cluster: other.Name, Path: nearest.relativePath(other.File)}
 		if state.Healthy, state.UpToDate = healthySince[other.Name]; !state.UpToDate {
-			state.Blocker = "this command has not applied it; add its folder to the paths"
+			state.Blocker = "this command has not applied it; select it too"
 		}
 		others = append(others, state)
 	}
@@ -115,7 +115,7 @@ func sortByEnvironment(clusters []desired.Cluster) {
 
 // relativePath returns the path by which the rules match a manifest, or "" if it has none.
 func (r nearestRules) relativePath(manifest string) string {
-	absolute, err := filepath.Abs(manifest)
+	absolute, err := resolvePath(manifest)
 	if err != nil {
 		return ""
 	}

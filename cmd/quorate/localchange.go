@@ -133,7 +133,7 @@ func (c localChange) staleError(commit, id string) error {
 
 	message := fmt.Sprintf("the manifests were not applied: a service manages %s at commit %.10s, but %s, "+
 		"so they may undo the changes of others", c.cluster.Name, commit, problem)
-	return errorWithHint(message, fmt.Sprintf("%s. If Git is down, read the plan, and add --confirm %s", remedy, id))
+	return errorWithHint(message, fmt.Sprintf("%s. If Git is down, or a force push has dropped that commit, read the plan, and add --confirm %s", remedy, id))
 }
 
 // runAudited calls change between the first and the last audit record of the command. planned is nil if there is no plan.

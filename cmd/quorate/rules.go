@@ -67,7 +67,7 @@ type nearestRules struct {
 // findNearestRules returns the rules and problems of the nearest quorate.yaml in or above the path of the manifests. The search ends
 // at the root of the Git repository. A file that cannot be read is skipped with a warning. Without a file, the rules are empty.
 func findNearestRules(manifests string) (nearestRules, []desired.Problem) {
-	folder, err := filepath.Abs(manifests)
+	folder, err := resolvePath(manifests)
 	if err != nil {
 		return nearestRules{}, []desired.Problem{unreadableRules(rules.File, err)}
 	}
@@ -94,6 +94,20 @@ func findNearestRules(manifests string) (nearestRules, []desired.Problem) {
 		}
 		folder = parent
 	}
+}
+
+// resolvePath returns an absolute path without symbolic links. A link to a cluster's folder would otherwise lead past its rules.
+func resolvePath(path string) (string, error) {
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+
+	resolved, err := filepath.EvalSymlinks(absolute)
+	if errors.Is(err, fs.ErrNotExist) {
+		return absolute, nil
+	}
+	return resolved, err
 }
 
 func unreadableRules(file string, err error) desired.Problem {

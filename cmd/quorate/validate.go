@@ -55,7 +55,12 @@ func validateManifests(cmd *cobra.Command, selected *selection, output string) e
 
 	problems := checkRules(local.rules, local.clusters)
 	if len(local.rules) == 0 { // any quorate.yaml is above the paths, so its other clusters are unknown
-		_, problems = findNearestRules(selected.paths[0])
+		nearest, invalid := findNearestRules(selected.paths[0])
+		paths := map[string]string{}
+		for _, cluster := range local.clusters {
+			paths[cluster.Name] = nearest.relativePath(cluster.File)
+		}
+		problems = append(invalid, nearest.FindUncovered(paths)...)
 	}
 	return printProblems(cmd, output, local.clusters, append(problems, local.problems...))
 }

@@ -32,6 +32,13 @@ var (
 		explanation: "No process changes, repairs or watches the cluster, and no notification is sent.",
 	})
 
+	OnlyObserved = CodeServiceNotRunning.define("OnlyObserved", message{
+		actor:       Operator,
+		text:        "it was not compared with any manifests, and no service has reported on it",
+		remedy:      "give the path of its valid manifests, or start the service",
+		explanation: "A cluster that is selected by its name and state store is only observed.",
+	})
+
 	OnlyPlanned = CodeServiceNotRunning.define("OnlyPlanned", message{
 		actor:       Operator,
 		text:        "this service only plans, so the changes are not applied ({plan})",

@@ -160,14 +160,19 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 func (i Inspection) isServiceCurrent() bool {
 	service := i.Service
 	switch {
-	case !i.isServiceRunning(), service.Status.Sync == status.Synced, i.Holder.ByCommand:
+	case !i.isServiceRunning(), service.Status.Sync == status.Synced && !i.isOnlyObserved(), i.Holder.ByCommand:
 		return false
 	case i.PlanFailure.Is(condition.StateTooNew):
 		return false // a service of this release no longer stores its status
 	case service.Paused != i.Planned.Pause().IsSet():
 		return false
 	}
-	return service.HeadRefused || service.Digest == "" || service.Digest == i.Planned.Cluster.Digest
+	return i.isOnlyObserved() || service.HeadRefused || service.Digest == "" || service.Digest == i.Planned.Cluster.Digest
+}
+
+// isOnlyObserved reports whether the command had no manifests to plan with. Nothing has failed then.
+func (i Inspection) isOnlyObserved() bool {
+	return i.Planned.Cluster.File == "" && i.PlanFailure.Is(condition.PlanFailed)
 }
 
 // predictResult returns the result that a reconcile would have before changing anything.
@@ -179,7 +184,9 @@ func (i Inspection) predictResult(planner planning.Planner) Result {
 		nodes:   i.Input.Kubernetes.Nodes,
 		damaged: listDamagedState(i.Input),
 	}
-	if i.PlanFailure.IsSet() {
+	if i.isOnlyObserved() {
+		result.Verdict = &rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyObserved)}
+	} else if i.PlanFailure.IsSet() {
 		result.Err = condition.Fail(i.PlanFailure)
 	}
 	if why := condition.First(i.Planned.UnconfirmedFirstPlan(), i.unattendedReason()); result.Verdict == nil && why.IsSet() {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	gosync "sync"
 	"sync/atomic"
@@ -291,6 +292,7 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 	}
 	if proc.repository == nil {
 		proc.repository = newRepository(t)
+		proc.forgetEarlierRepository(t)
 	}
 	proc.repository.commit(t, next)
 	proc.backUpEtcd(t, next.manifest)
@@ -303,6 +305,25 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 		proc.service.beginReconcile(t, proc.repository.head)
 	}
 	return proc.service.awaitResult(t)
+}
+
+// forgetEarlierRepository removes the commit of the service that has built a saved cluster. A new repository lacks it, which would look
+// like a force push.
+func (proc *serviceProcess) forgetEarlierRepository(t testing.TB) {
+	t.Helper()
+	region := proc.region
+	if proc.buckets != nil {
+		region = proc.buckets
+	}
+
+	url := "s3://" + stateBucket + "/.quorate/" + clusterName + "/settings.json"
+	settings, err := region.ReadObject(url)
+	if err != nil {
+		return // no service has run
+	}
+	if err := region.WriteObject(url, regexp.MustCompile(`"commit": ?"\w+"`).ReplaceAll(settings, []byte(`"commit":""`))); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // backUpEtcd stores an hourly backup, without which no upgrade begins. Scenarios that keep the example's version get none, so

@@ -48,8 +48,11 @@ func newRewriteRequest(ledger *confirm.Ledger, accepted desired.Settings, specDi
 func (p Planned) ConfirmRewrite() condition.Condition {
 	var destroyed []string
 	for _, change := range p.Plan.Changes {
-		if change.Destroys() {
+		switch {
+		case change.Destroys():
 			destroyed = append(destroyed, change.Ref.Name)
+		case change.RevokesAccess():
+			destroyed = append(destroyed, "a role or a binding in Kubernetes")
 		}
 	}
 	if len(destroyed) == 0 {
