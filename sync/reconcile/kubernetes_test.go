@@ -50,7 +50,9 @@ func TestKubernetesWorkersAreDrainedBeforeTermination(t *testing.T) {
 		return err == nil && d.Status.ReadyReplicas == replicas, err
 	})
 
-	want := clusterOf(t, sixLarge)
+	// The slow start would watch the first moved pods for five minutes, in real time.
+	large := strings.Replace(sixLarge, "  role: Node\n", "  role: Node\n  rollingUpdate: {maxSurge: 1}\n", 1)
+	want := clusterOf(t, large)
 	proc := &serviceProcess{region: sim.region}
 	checkDrainWarnings(t, k8s, proc.planner(t, want), want)
 
@@ -59,7 +61,7 @@ func TestKubernetesWorkersAreDrainedBeforeTermination(t *testing.T) {
 	go func() { fewestPods <- k8s.FewestRunning(ctx, "default", "web", replicas) }()
 	reported := map[string]bool{}
 	k8s.Await(t, "the workers are replaced", func(ctx context.Context) (bool, error) {
-		result := proc.run(t, dependencies{Etcd: sim, nodes: new(kubeclient.New(k8s.Client, nil))}, revision{message: "large", manifest: sixLarge})
+		result := proc.run(t, dependencies{Etcd: sim, nodes: new(kubeclient.New(k8s.Client, nil))}, revision{message: "large", manifest: large})
 		for _, o := range result.Report.Outcomes {
 			if strings.Contains(o.Reason.String(), "The disruption budget web needs 11 healthy pods") {
 				reported["budget"] = true

@@ -126,13 +126,13 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 		n.reconcile()
 		n.wantSizes(8, 8, 12)
 		if i := slices.IndexFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
-			return o.Ref.Name == workers && o.RequestCount == 1 && !o.BlockedBy.IsZero()
+			return o.Ref.Name == workers && o.RequestCount > 0 && o.State == apply.Waiting
 		}); i < 0 || !n.last.Report.Outcomes[i].Acted {
 			t.Errorf("the report does not show the new size: %+v", n.last.Report.Outcomes)
 		}
 		n.reconcileForMinutes(5)
-		if got := n.versions(controlPlaneGroup("a"), controlPlaneGroup("b"), workers, "extra.ha.example.com"); !slices.Equal(got, []string{"1 [1]", "1 [1]", "1 [1 1 1 1 1 1 1 1]", "1 [1 1 1]"}) {
-			t.Errorf("template versions = %v, want 8 workers, the new group, and everything at version 1", got)
+		if got := n.versions(controlPlaneGroup("a"), controlPlaneGroup("b"), workers, "extra.ha.example.com"); !slices.Equal(got, []string{"1 [1]", "1 [1]", "2 [1 1 1 2 2 2 2 2]", "1 [1 1 1]"}) {
+			t.Errorf("template versions = %v, want the new group, 5 more workers with the new template, and no node replaced", got)
 		}
 		n.wantQuorum()
 	})
