@@ -122,7 +122,7 @@ func TestTheHeadlineNamesTheMostDisruptiveChange(t *testing.T) {
 }
 
 func TestAShortHeadlineKeepsTheCount(t *testing.T) {
-	plan := planOf(t, stored("{}", ""), stored("{channel: 's3://example.com/channels/stable', dnsZone: a}", ""))
+	plan := planOf(t, stored("{}", ""), stored("{channel: 'https://example.com/channels/stable', dnsZone: a}", ""))
 
 	const want = "set channel to…, and 1 other change"
 	if got := plan.ShortHeadline(40); got != want {

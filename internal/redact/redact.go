@@ -33,6 +33,10 @@ var (
 	freeTextKeys = []string{
 		"args", "binaryData", "command", "configOverride", "content", "data", "env", "environment", "manifest", "stringData",
 	}
+	// publicAddressKeys hold web addresses that every token or client has, so their path is no secret.
+	publicAddressKeys = []string{
+		"additionalServiceAccountIssuers", "channel", "oidcIssuerURL", "serviceAccountIssuer", "serviceAccountJWKSURI",
+	}
 	// publicKeys match secretPattern, and hold no secret.
 	publicKeys = []string{
 		"additionalUserData", "httpTokens", "keyName", "keyStore", "kmsKeyId", "publicKey", "rootVolumeEncryptionKey", "secretStore",
@@ -60,6 +64,10 @@ func IsPlain(keyPath []string, text string) bool {
 	isPublic := func(key string) bool { return key == "cloudLabels" || strings.HasPrefix(key, "quorate.dev/") }
 	if slices.ContainsFunc(keyPath, isPublic) {
 		text = strings.ReplaceAll(text, " ", "")
+	}
+
+	if slices.ContainsFunc(keyPath, func(key string) bool { return slices.Contains(publicAddressKeys, key) }) {
+		text = strings.TrimPrefix(text, "https://")
 	}
 
 	text, _, _ = strings.Cut(text, "@sha256:")

@@ -20,6 +20,7 @@ import (
 // for [tracedCall.String].
 var toleratedFailures = map[string]string{
 	`preflight\.`:                       "a prediction is not proof, so the failure is only a warning in the plan",
+	`^HeadBucket .*bucketRegion`:        "it is only tried after GetBucketLocation, whose failure is reported",
 	`\.CheckImage`:                      "this extra check must never keep a failed instance from being replaced",
 	`\.StatusCheck`:                     "it is one of several health checks of a node, and counts as unknown",
 	`\.pollPause`:                       "the poll only wakes the cluster, whose reconcile reads the pause itself",

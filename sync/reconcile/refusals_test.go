@@ -81,6 +81,7 @@ func (test refusalCase) run(t *testing.T) {
 		if i > 0 {
 			sim = newBareSimWithCluster(t, test.follow[i-1])
 		}
+		(&serviceProcess{region: sim.region}).backUpEtcd(t, manifest)
 		if refusals := listRefusals(t, sim, manifest); len(refusals) > 0 {
 			t.Errorf("commit %d of the remedy is refused for %v", i+1, refusals)
 		}
