@@ -132,7 +132,7 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 		service.Layout = own.Layout
 
 		hasValidManifests := i.Planned.Cluster.File != ""
-		service.Provisional = hasValidManifests && i.Planned.Cluster.Digest != i.Service.Digest
+		service.Provisional = hasValidManifests && !i.isHeld() && i.Planned.Cluster.Digest != i.Service.Digest
 		return service
 	}
 
@@ -167,7 +167,12 @@ func (i Inspection) isServiceCurrent() bool {
 	case service.Paused != i.Planned.Pause().IsSet():
 		return false
 	}
-	return i.isOnlyObserved() || service.HeadRefused || service.Digest == "" || service.Digest == i.Planned.Cluster.Digest
+	return i.isOnlyObserved() || i.isHeld() || service.HeadRefused || service.Digest == "" || service.Digest == i.Planned.Cluster.Digest
+}
+
+// isHeld reports whether the service stays at earlier manifests for lack of approvals. A current clone then differs from those.
+func (i Inspection) isHeld() bool {
+	return slices.ContainsFunc(i.Service.Status.Conditions, func(why condition.Condition) bool { return why.Code == condition.CodeNotApproved })
 }
 
 // isOnlyObserved reports whether the command had no manifests to plan with. Nothing has failed then.
