@@ -40,6 +40,11 @@ func (c *controller) scheduleNext(managed *managedCluster, cluster string, resul
 	default:
 		c.cfg.Schedule.RequeueAt(cluster, next.RequeueAt)
 	}
+
+	// During a freeze, a load balancer that the change has left short would otherwise look well until the next drift check.
+	if due := result.Report.Rollout.TargetsDue; !due.IsZero() {
+		c.cfg.Schedule.RequeueNoLaterThan(cluster, due)
+	}
 }
 
 // trackMaintenance logs the etcd maintenance, such as compaction and defragmentation, that a reconcile performed or postponed. It

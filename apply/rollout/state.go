@@ -171,6 +171,8 @@ type Summary struct {
 	FailingCheck condition.Condition
 	// MissingTargets is a load balancer that the change has left with less than it is owed, for longer than quorate.dev/ready-within.
 	MissingTargets condition.Condition
+	// TargetsDue is when one that is short now will have been so for that long. It is zero if there is none.
+	TargetsDue time.Time
 	// RolloutActive is set from the first step of a rollout until it is verified.
 	RolloutActive bool
 	// Warnings name what was failing before the rollout, and still is.
@@ -219,6 +221,10 @@ func (s *State) Summarize() Summary {
 		}
 	}
 
+	isPending := func(each subject) bool { return strings.HasPrefix(each.id, targetPrefix) && each.isFailing && each.until.After(seen.in.At) }
+	if pending := seen.subjects.list(isPending); len(pending) > 0 {
+		summary.TargetsDue = slices.MinFunc(pending, func(a, b subject) int { return a.until.Compare(b.until) }).until
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Record.Starved)) {
 		summary.MissingTargets = condition.Of(condition.TargetsMissing, "why", s.Record.Starved[name].Long(), "id", name)
 	}
