@@ -55,6 +55,8 @@ func (c *cluster) recordSurge(g *group, before awssim.Group, by actor) (isForSur
 		g.raised = max(0, g.Desired-g.filledCapacity)
 	case raises:
 		g.raised += g.Desired - before.Desired
+	case by == byWorld && g.Desired > before.Desired:
+		g.raised = 0 // whoever raises the capacity is owed that very number
 	case g.Desired < before.Desired:
 		g.raised -= before.Desired - g.Desired
 	}
