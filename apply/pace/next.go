@@ -61,8 +61,15 @@ func (s groupState) startCanary() (start []string, surge int) {
 	// The canary may exceed maxSurge by one. Say a group of 4 with maxSurge 1 has 5 nodes, because a budget has blocked a drain for an
 	// earlier commit. Within maxSurge, the next commit would have to terminate a working node to find out that its template does not
 	// boot. It launches a sixth instead.
+	//
+	// A commit also restarts a slow start, whose surge may have grown to a quarter. If no node may go, only a canary gets it going again.
+	limit := s.maxSurge
+	if s.Settings.SlowStart && s.CanaryLost {
+		limit = quarterOf(s.Desired)
+	}
+
 	maySurge := s.maxSurge > 0 || s.NeedsRoom || s.CanaryLost
-	if maySurge && !s.CannotSurge && s.CurrentSurge <= s.maxSurge {
+	if maySurge && !s.CannotSurge && s.CurrentSurge <= limit {
 		return nil, s.CurrentSurge + 1
 	}
 
