@@ -49,8 +49,9 @@ func (c *cluster) testRequests(t *testing.T) {
 	})
 
 	// A target group that still serves would need a confirmation.
-	c.run(t, `export AWS_DEFAULT_OUTPUT=text
-		for arn in $(aws elbv2 describe-load-balancers --names nodes edge --query 'LoadBalancers[].LoadBalancerArn'); do
+	c.run(t, `set -e; export AWS_DEFAULT_OUTPUT=text AWS_DEFAULT_REGION=us-east-1
+		arns=$(aws elbv2 describe-load-balancers --names nodes edge --query 'LoadBalancers[].LoadBalancerArn')
+		for arn in $arns; do
 			aws elbv2 delete-load-balancer --load-balancer-arn $arn
 		done`)
 
