@@ -221,7 +221,9 @@ func (s *State) Summarize() Summary {
 		}
 	}
 
-	isPending := func(each subject) bool { return strings.HasPrefix(each.id, targetPrefix) && each.isFailing && each.until.After(seen.in.At) }
+	isPending := func(each subject) bool {
+		return strings.HasPrefix(each.id, targetPrefix) && each.isFailing && each.until.After(seen.in.At)
+	}
 	if pending := seen.subjects.list(isPending); len(pending) > 0 {
 		summary.TargetsDue = slices.MinFunc(pending, func(a, b subject) int { return a.until.Compare(b.until) }).until
 	}
