@@ -12,10 +12,9 @@ type Instructions struct {
 	// ReplaceVolumes is quorate.dev/replace-volume, and Restore is quorate.dev/restore.
 	ReplaceVolumes []string
 	Restore        string
-	// Prune, RemoveUnmanaged and Lifecycles say which of the resources that the manifests lack, or have otherwise, are left alone.
-	Prune           bool
-	RemoveUnmanaged []string
-	Lifecycles      topology.LifecycleOverrides
+	// Prune and Lifecycles say which of the resources that the manifests lack, or have otherwise, are left alone.
+	Prune      bool
+	Lifecycles topology.LifecycleOverrides
 }
 
 // RecordInstructions gives a plan between two commits the risks of the most that its new instructions can do. A refresh of the image
@@ -36,9 +35,8 @@ func (p *Plan) RecordInstructions(have topology.Topology, before, after Instruct
 
 	// Otherwise three free commits would delete a group: one turns pruning off, one removes the group, and one turns it on again.
 	startsPruning := after.Prune && !before.Prune
-	removesMore := len(lists.Subtract(after.RemoveUnmanaged, before.RemoveUnmanaged)) > 0
 	managesMore := len(lists.Subtract(before.Lifecycles, after.Lifecycles)) > 0
-	if exists := have.Len() > 0; exists && (startsPruning || removesMore || managesMore) {
+	if exists := have.Len() > 0; exists && (startsPruning || managesMore) {
 		p.laterRisks = append(p.laterRisks, RiskRolling, RiskDestructive)
 	}
 }

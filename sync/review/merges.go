@@ -42,6 +42,8 @@ func (s *Service) Assess(ctx context.Context, base *desired.Cluster, merged desi
 	added := merged.Policy.Confirm
 	if base != nil {
 		added = lists.Subtract(added, base.Policy.Confirm)
+		removesMore := len(lists.Subtract(merged.Policy.RemoveUnmanaged, base.Policy.RemoveUnmanaged)) > 0
+		assessed.DependsOnAWS = assessed.DependsOnAWS || removesMore
 	}
 	for _, id := range added {
 		certain := confirmationRisks(id, true)

@@ -265,3 +265,16 @@ func TestAnApprovalWithoutATimeCountsIfItFollowsThePlan(t *testing.T) {
 	f.review()
 	wantContains(t, "status", f.status(f.pulls[number].Head, "quorate/approvals"), "success: approved by ada")
 }
+
+func TestARemovalThatNoPlanHasShownNeedsEveryApproval(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.openApproved(func() {
+		f.edit(rules.File, "[rolling, security], count: 1}", "[security], count: 1}\n  - {risks: [destructive], count: 2}")
+	}), squash)
+	f.wantHeld("after the approved rules")
+
+	f.merge(f.open(func() {
+		f.edit(manifestPath(prodName), "metadata:\n", "metadata:\n  annotations: {quorate.dev/remove-unmanaged: autoscaling-group/*}\n")
+	}), squash)
+	wantContains(t, "reason", f.wantHeld("after a merge without a plan", prodName)[prodName].Reason.String(), "2 approvals")
+}

@@ -114,12 +114,11 @@ func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (pl
 		Manifests: manifest.Set{Documents: rendered.RenderedManifests, Annotations: cluster.Annotations()},
 		Policy:    diff.Policy{KeepUnwanted: !cluster.Policy.Prune, Rolling: cluster.Rolling, Stopped: cluster.Policy.Stopped},
 		Instructions: diff.Instructions{
-			RefreshImage:    cluster.ImageRefreshes(),
-			ReplaceVolumes:  cluster.Policy.ReplaceVolumes,
-			Restore:         cluster.Policy.Restore.Text,
-			Prune:           cluster.Policy.Prune,
-			RemoveUnmanaged: cluster.Policy.RemoveUnmanaged,
-			Lifecycles:      cluster.Policy.Lifecycles,
+			RefreshImage:   cluster.ImageRefreshes(),
+			ReplaceVolumes: cluster.Policy.ReplaceVolumes,
+			Restore:        cluster.Policy.Restore.Text,
+			Prune:          cluster.Policy.Prune,
+			Lifecycles:     cluster.Policy.Lifecycles,
 		},
 	}, nil
 }
