@@ -121,7 +121,7 @@ func leaveQueue(in Input, record Restore) Transition {
 	// What fails after the control plane has stopped prolongs the outage, so it is tried for real before.
 	if record.Reserved.IsZero() {
 		record.Reserved = in.At
-		return Transition{Decision: testBackupStores(record), Record: record}
+		return Transition{Decision: requestSpares(in, record, testBackupStores(record)), Record: record}
 	}
 	spares, unfinished := reserveVolumes(in, record)
 	if unfinished.Wait.IsSet() {

@@ -112,7 +112,7 @@ func TestNext(t *testing.T) {
 		changes []change
 		want    string
 	}{
-		"the backup store is tried first":       {Queued, nil, "PutObject save:Queued"},
+		"the backup store is tried first":       {Queued, nil, "PutObject CreateVolume? CreateVolume? CreateVolume? wait:RestorePreparing save:Queued"}, //nolint:dupword // one action each
 		"then the volumes are created":          {Queued, []change{spares(ready, creating)}, "CreateVolume wait:RestorePreparing"},
 		"a key may still fail":                  {Queued, []change{spares(ready, ready, ready), justReserved}, "wait:RestorePreparing"},
 		"those of another restore do not count": {Queued, []change{spares(ready, ready, ready), otherRestore}, "CreateVolume CreateVolume CreateVolume wait:RestorePreparing"}, //nolint:dupword // one action each

@@ -83,7 +83,7 @@ type Restore struct {
 	// Volumes are the ones to create, and OldVolumes the IDs of those that they replace, lost ones included.
 	Volumes    []topology.Volume `json:"volumes,omitempty"`
 	OldVolumes []string          `json:"oldVolumes,omitempty"`
-	// Reserved is when a queued restore began to create the volumes, as spares. Spares has the IDs of those that AWS had provided
+	// Reserved is when a queued restore first requested all volumes, as spares. Spares has the IDs of those that AWS had provided
 	// when it left the queue, by the name of the volume.
 	Reserved time.Time         `json:"reserved,omitzero"`
 	Spares   map[string]string `json:"spares,omitempty"`

@@ -18,8 +18,33 @@ const (
 	spareWait = 2 * time.Minute
 )
 
-// reserveVolumes creates the new volumes as spares. It returns their IDs by name once the restore may begin. Until then it returns
-// a transition that waits, and that cancels the restore if AWS does not provide them.
+// requestSpares adds a first request for each new volume to a decision, whose record starts the clock of [reserveVolumes]. If the
+// clock started before the requests, a service that died between them would come back, find the time up, and blame AWS.
+// A request that fails is repeated, and reported, by reserveVolumes.
+func requestSpares(in Input, record Restore, decision action.Decision) action.Decision {
+	var creations action.BestEffort
+	for _, backup := range record.Backups {
+		for _, volume := range record.Members(backup.Etcd) {
+			if findSpare(in, record, volume).ID == "" {
+				creations = append(creations, createSpare(record, volume))
+			}
+		}
+	}
+
+	decision.Actions = append(decision.Actions, creations)
+	return decision.ThenWait(waitForSpares(record))
+}
+
+func createSpare(record Restore, volume topology.Volume) action.CreateVolume {
+	return action.CreateVolume{Volume: volume.AsSpare(record.Confirmation), Token: record.Confirmation}
+}
+
+func waitForSpares(record Restore) condition.Condition {
+	return condition.Of(condition.RestorePreparing, "what", "the new etcd volumes").WithSince(record.Reserved)
+}
+
+// reserveVolumes creates the spares that are still missing. It returns their IDs by name once the restore may begin.
+// Until then it returns a transition that waits, and that cancels the restore if AWS does not provide them.
 func reserveVolumes(in Input, record Restore) (ids map[string]string, unfinished Transition) {
 	ids = map[string]string{}
 	var creations action.Each
@@ -37,7 +62,7 @@ func reserveVolumes(in Input, record Restore) (ids map[string]string, unfinished
 			case spare.HasFailed:
 				failed++
 			case spare.ID == "":
-				creations = append(creations, action.CreateVolume{Volume: volume.AsSpare(record.Confirmation), Token: record.Confirmation})
+				creations = append(creations, createSpare(record, volume))
 			}
 			missing = append(missing, volume.Name)
 		}
@@ -46,7 +71,7 @@ func reserveVolumes(in Input, record Restore) (ids map[string]string, unfinished
 	waited := in.At.Sub(record.Reserved)
 	mayArrive := len(missing) > failed && waited <= spareWait
 	if mayArrive || waited < spareSettleTime {
-		wait := condition.Of(condition.RestorePreparing, "what", "the new etcd volumes").WithSince(record.Reserved)
+		wait := waitForSpares(record)
 		decision := action.Wait(wait)
 		if len(creations) > 0 {
 			decision = action.Do(creations).ThenWait(wait)
