@@ -167,7 +167,10 @@ func (i Inspection) isServiceCurrent() bool {
 	case service.Paused != i.Planned.Pause().IsSet():
 		return false
 	}
-	return i.isOnlyObserved() || i.isHeld() || service.HeadRefused || service.Digest == "" || service.Digest == i.Planned.Cluster.Digest
+
+	cannotCompare := i.isOnlyObserved() || service.Digest == ""
+	staysBehind := i.isHeld() || service.HeadRefused
+	return cannotCompare || staysBehind || service.Digest == i.Planned.Cluster.Digest
 }
 
 // isHeld reports whether the service stays at earlier manifests for lack of approvals. A current clone then differs from those.
