@@ -25,6 +25,10 @@ import (
 // wait for the group's step, which may be far off: no instance of the group could boot until then.
 func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 	for group := range e.in.EndedHalts {
+		if _, exists := e.in.Have().Get(group); !exists {
+			continue
+		}
+
 		unmark := action.Unmark{Group: group.Name, Keys: []string{topology.TagHalted}}
 		if err := e.do(ctx, unmark, &Outcome{}); err != nil {
 			repairs = append(repairs, Repair{

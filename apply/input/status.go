@@ -41,6 +41,17 @@ func (in Cluster) WithStatuses(stored Stored) Cluster {
 			in.Statuses[ref] = next
 		}
 	}
+
+	// Deleting a group in AWS does not end its halt.
+	for ref, previous := range stored.Statuses {
+		_, exists := in.Have().Get(ref)
+		_, isWanted := in.Committed.Get(ref)
+		_, hasEnded := in.EndedHalts[ref]
+		isReleased := in.Mode.AppliesPlan() && (hasEnded || !isWanted)
+		if left := previous.WithoutGroup(); !exists && !isReleased && !left.IsZero() {
+			in.Statuses[ref] = left
+		}
+	}
 	return in
 }
 

@@ -173,6 +173,10 @@ func PublishStatuses(in input.Cluster) (writes []action.Action) {
 	}
 
 	for _, group := range slices.SortedFunc(maps.Keys(in.Statuses), topology.CompareRefs) {
+		if _, exists := in.Have().Get(group); !exists {
+			continue
+		}
+
 		missing := in.Statuses[group].ListUnpublished(in.Facts.Marks[group])
 		for _, key := range slices.Sorted(maps.Keys(missing)) {
 			writes = append(writes, action.Mark{Group: group.Name, Key: key, Value: missing[key]})

@@ -47,6 +47,22 @@ func (all ByGroup) AtRest(marks map[topology.Ref]Marks) ByGroup {
 	return left
 }
 
+// WithoutGroup returns what outlasts the deletion of the group: its halt, with the rollback point. The group that takes its place has
+// no surge, and Auto Scaling has accepted none of its versions.
+func (s Status) WithoutGroup() Status {
+	saved := ParseMarks(s.Tags)
+	if !saved.IsHalted {
+		return Status{}
+	}
+
+	tags := topology.Tags{topology.TagHalted: s.Tags[topology.TagHalted]}
+	if from := saved.RolledFrom; from.IsSet() {
+		from.Accepted = ""
+		tags[topology.TagRolledFrom] = from.String()
+	}
+	return Status{Tags: tags}
+}
+
 // RestoreHalt returns the marks that were found on a group, with the halt of the status if kops or an operator has deleted it. The
 // tag comes first, because a halt is written there even while the state store is down.
 func (s Status) RestoreHalt(found Marks) Marks {

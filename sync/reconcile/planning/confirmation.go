@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/records"
 )
 
@@ -126,34 +125,6 @@ func (p Planned) UnusedConfirmations() condition.Condition {
 	return condition.Of(condition.ConfirmationUnused, "ids", ids)
 }
 
-// reviewHalts finds the rollouts that halted after a health failure and may now resume, because the manifests fix them or a retry
-// is confirmed. It adds a retry request to the ledger for each halt without a fix.
-func (d *draft) reviewHalts() {
-	d.endedHalts = map[topology.Ref]groupstatus.Halt{}
-	if !d.Compared {
-		return
-	}
-
-	in := d.Input(d.manifests)
-	for _, group := range slices.SortedFunc(maps.Keys(d.State.Facts.Marks), topology.CompareRefs) {
-		marks := d.State.Facts.Marks[group]
-		if !marks.IsHalted {
-			continue
-		}
-
-		halt := marks.Halt
-		if rollout.HasFix(in, group, halt) {
-			d.endedHalts[group] = halt
-			continue
-		}
-
-		retry := d.Confirmations.Add(input.RetryHalt(d.Confirmations.Scope, group, halt))
-		if retry.Confirmed {
-			d.endedHalts[group] = halt
-		}
-	}
-}
-
 // offerLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. Applying the plan retries a
 // transfer only if its request is confirmed.
 func (d *draft) offerLeadershipRetries() {
@@ -195,7 +166,6 @@ func (d *draft) reviewStoppedWork(ctx context.Context, store records.Store) {
 	stored, _ := store.LoadRollout(ctx, d.Cluster) // applying the plan reports the error
 
 	in := d.Input(d.manifests).WithMode(input.ModePlanOnly)
-	d.lost = groupstatus.ByGroup{}
 	for group, status := range stored.Statuses {
 		if status.LostAt.IsZero() {
 			continue
@@ -203,7 +173,7 @@ func (d *draft) reviewStoppedWork(ctx context.Context, store records.Store) {
 
 		retry := d.Confirmations.Add(input.RetryLostAttempt(d.Confirmations.Scope, status))
 		if !retry.Confirmed && in.WithMode(input.ModeApply).IsInAttempt(group) {
-			d.lost[group] = status
+			d.untagged[group] = status
 		}
 	}
 

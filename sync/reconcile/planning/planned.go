@@ -85,7 +85,7 @@ type Planned struct {
 	emptying    confirm.Request                   // see [input.Target.Emptying]
 	surgeRoom   map[topology.Ref]int              // see [input.Target.SurgeRoom]
 	endedHalts  map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
-	lost        groupstatus.ByGroup               // the attempts that stay halted for the loss of their record
+	untagged    groupstatus.ByGroup               // the halts that no tag shows, because the record or the group is lost
 
 	replacesDeadNode bool // a control-plane node is replaced now, although the quorum gate is closed
 }
@@ -111,7 +111,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 			StrandsWorkloads: p.strandsPods,
 			EndedHalts:       p.endedHalts,
 		},
-		Statuses:       p.lost,
+		Statuses:       p.untagged,
 		Committed:      p.Comparison.Want,
 		Paused:         p.Pause(),
 		OutageSince:    p.Restore.Log.Etcd.OutageSince,

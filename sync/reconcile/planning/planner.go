@@ -233,10 +233,11 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	for ref, why := range planned.Identity.Refused {
 		planned.Plan.Refuse(ref, why)
 	}
-	planned.reviewHalts()
+	planned.reviewHalts(ctx, p.Store)
 	if err := planned.applyDriftPolicy(ctx, p.Store); err != nil {
 		return err
 	}
+	planned.keepHaltedTemplates()
 	planned.noteChangedSecrets()
 
 	// Only the changes that remain need a confirmation and a preflight.

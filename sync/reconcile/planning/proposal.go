@@ -210,7 +210,7 @@ func endsHalt(merged, base *draft) bool {
 		return slices.ContainsFunc(merged.Confirmations.Requests(), func(other confirm.Request) bool { return other.ID == request.ID })
 	}
 
-	return len(merged.lost) < len(base.lost) || slices.ContainsFunc(base.Confirmations.Requests(), func(request confirm.Request) bool {
+	return len(merged.untagged) < len(base.untagged) || slices.ContainsFunc(base.Confirmations.Requests(), func(request confirm.Request) bool {
 		resumesWork := request.Action == confirm.Retry || request.Action == confirm.AcceptPending
 		return resumesWork && !request.Confirmed && !isStillNeeded(request)
 	})
@@ -262,7 +262,7 @@ func (p Planner) planBase(ctx context.Context, cluster desired.Cluster, whole *d
 	}
 
 	// These steps of finishPlan can refuse a plan, or make it wait for a person.
-	base.reviewHalts()
+	base.reviewHalts(ctx, p.Store)
 	base.FirstPlan = reviewFirstPlan(base.Planned)
 	if err := p.runChecks(ctx, base); err != nil {
 		return nil, fmt.Errorf("check the plan of the base branch: %w", err)
