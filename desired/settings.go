@@ -161,6 +161,15 @@ func (s Settings) Cluster() Cluster {
 	return cluster
 }
 
+// IsRevisionOf reports whether the manifests are for the cluster that has these settings, and not only for one of its name. No commit
+// replaces all groups of the control plane at once.
+func (c Cluster) IsRevisionOf(running Settings) bool {
+	return slices.ContainsFunc(c.manifest.controlPlaneGroups(), func(group kopsspec.InstanceGroup) bool {
+		_, exists := running.Rolling[c.manifest.groupRef(group)]
+		return exists
+	})
+}
+
 // A Revision is a commit, with the [Cluster.Digest] of one cluster's manifests in it.
 type Revision struct {
 	Commit string `json:"commit"`

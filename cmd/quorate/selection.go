@@ -163,6 +163,9 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 	found = local.clusters
 	isSelected := func(cluster desired.Cluster) bool { return cluster.Name == s.name }
 	if i := slices.IndexFunc(found, isSelected); i >= 0 {
+		if s.healthAccess != nil && !s.hasPaths {
+			found[i] = s.preferRunningCluster(ctx, w, found[i])
+		}
 		return found[i : i+1], nil, nil
 	}
 
