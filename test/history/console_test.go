@@ -49,6 +49,7 @@ func (c *cluster) recallGroup(name string) *group {
 
 	c.deletedGroups = slices.DeleteFunc(c.deletedGroups, func(other *group) bool { return other == g })
 	c.recordDamage(name)
+	g.hasIngress = false // the attachment went with the group
 	return g
 }
 
