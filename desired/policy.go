@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -22,6 +23,8 @@ type Policy struct {
 	// Paused is the reason for a pause, or empty: quorate.dev/paused. While paused, Quorate starts nothing new, but finishes
 	// replacing a node that it has already started on.
 	Paused string
+	// PausedBy says how to end the pause, once that of quorate pause has been added to Paused.
+	PausedBy condition.PauseSource
 	// VerifyBackups is how often backups are verified; zero for never: quorate.dev/verify-backups.
 	VerifyBackups time.Duration
 	// Drift says how to handle changes to AWS that appear after a commit was applied: quorate.dev/drift.

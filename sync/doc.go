@@ -10,7 +10,7 @@
 //     its rules and its head (source.go).
 //  4. Report (task.go, subscribers.go). The result becomes commit statuses, an audit record and the published status.
 //
-// [New] builds a [Service] (service.go). [Service.Run] starts its servers (servers.go) and waits until it is the leader
+// [New] builds a [Service] (service.go). [Service.Run] starts its servers (web.go, webhooks.go) and waits until it is the leader
 // (leadership.go). For each term as the leader, repository.go opens the packages below, and term.go runs them with the loop.
 // Commands use the service without the loop (session.go, doctor.go).
 //

@@ -180,3 +180,21 @@ func (r *repository) isActive(ctx context.Context) bool {
 	}
 	return r.service.elector.IsActive(ctx)
 }
+
+// showStandby shows in the health probes and the metrics that this service does not lead. reason says why it could not
+// take over. It is empty if another service is known to lead, and the standby's own checks decide.
+func (s *Service) showStandby(reason string) {
+	if reason != "" {
+		s.health.SetUnready("standby: " + reason)
+	}
+	s.metrics.SetLeader(false)
+}
+
+// showLeading shows in the metrics that this service leads, and loads the earlier reconciles into the UI.
+func (s *Service) showLeading(r *repository) {
+	s.metrics.SetLeader(true)
+	s.metrics.SetSpool(r.spool)
+	if err := s.board.Open(); err != nil {
+		s.log.Warn("cannot load earlier reconciles into the web UI", "error", err)
+	}
+}

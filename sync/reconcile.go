@@ -73,14 +73,14 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	r.notifier.SendCorrection(result.Status)
 	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))
 	if ctx.Err() == nil && !isCanceled {
-		r.publishStatus(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
+		r.publishStatus(ctx, t, result.Status, began, hadLease && !s.cfg.PlanOnly)
 	}
 	return result
 }
 
 // publishStatus publishes the status of a reconcile. It is stored in the cluster's state store only if the reconcile had the lease.
-func (r *repository) publishStatus(ctx context.Context, t task, current status.Status, hadLease bool) {
-	facts := publishing.Facts{Commit: r.describeCommit(t.commit), MonitorOnly: t.monitorOnly}
+func (r *repository) publishStatus(ctx context.Context, t task, current status.Status, began time.Time, hadLease bool) {
+	facts := publishing.Facts{Began: began, Commit: r.describeCommit(t.commit), MonitorOnly: t.monitorOnly}
 	if t.skipErr == nil {
 		facts.Digest = t.cluster.Digest
 	}

@@ -51,6 +51,8 @@ type Report struct {
 	HasNewNodes bool `json:"-"`
 	// FailedJoins is to be stored, and given back in the previous report after a restart. It is nil until the nodes were read.
 	FailedJoins FailedJoinsByGroup `json:"-"`
+	// Census is zero unless this process has made the observation.
+	Census Census `json:"-"`
 
 	// history has the findings as they were before they were summed up.
 	history history
@@ -96,6 +98,7 @@ func (r Report) WithUnknown(why condition.Condition, at time.Time) Report {
 	r.Findings = []condition.Condition{why}
 	r.Pending = nil
 	r.Etcd = nil
+	r.Census = Census{}
 	r.ObservedAt = at
 	return r
 }
@@ -183,6 +186,8 @@ const (
 	VerdictHealthy Verdict = "healthy"
 	// VerdictStopped means that the cluster is scaled to zero, as its manifests ask.
 	VerdictStopped Verdict = "stopped"
+	// VerdictDeleted means that the deletion which its manifests ask for has finished.
+	VerdictDeleted Verdict = "deleted"
 	// VerdictNotReady means that nothing is wrong, but nodes or pods are still starting or being replaced.
 	VerdictNotReady Verdict = "not ready"
 	VerdictDegraded Verdict = "degraded"
@@ -200,6 +205,8 @@ func (r Report) Verdict() Verdict {
 		return VerdictNotReady
 	case r.WorstFinding().Is(condition.ClusterStopped):
 		return VerdictStopped
+	case r.WorstFinding().Is(condition.ClusterDeleted):
+		return VerdictDeleted
 	case r.State == Degraded:
 		return VerdictDegraded
 	case r.State == Down:

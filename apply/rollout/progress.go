@@ -79,17 +79,26 @@ func countUpdatedInstances(in input.Cluster) (controlPlane, workers instanceCoun
 func (c *instanceCount) addGroup(in input.Cluster, group topology.AutoScalingGroup) {
 	change := in.Plan.Change(group.Ref())
 	members := topology.ActiveInstances(group.Ref(), in.Instances)
+	if change.Effect != diff.Roll { // missing instances of a group that is not rolling are reported separately
+		c.done += len(members)
+		c.total += len(members)
+		return
+	}
+
+	// An instance that never boots has the new template too.
+	nodes := in.Kubernetes.Nodes.ByInstance
+	done := 0
 	for _, instance := range members {
-		if !diff.ContainsInstance(change.Old, instance) {
-			c.done++
+		_, hasNode := nodes[instance.ID]
+		hasJoined := hasNode || len(nodes) == 0 || group.Role == topology.Bastion
+		if hasJoined && !diff.ContainsInstance(change.Old, instance) {
+			done++
 		}
 	}
 
-	if change.Effect == diff.Roll {
-		c.total += max(len(members), group.Min)
-	} else {
-		c.total += len(members) // missing instances of a group that is not rolling are reported separately
-	}
+	total := max(len(members)-in.CountExtra(group.Ref()), group.Min)
+	c.done += min(done, total)
+	c.total += total
 }
 
 // describeGate says whether etcd can spare the control-plane node that the plan replaces next, as a suffix for a message. If it
@@ -128,9 +137,12 @@ func ListShortGroups(in input.Cluster) []condition.Condition {
 		}
 
 		if count := in.CountInService(group.Ref()); count < minimum {
-			wait := condition.Of(condition.GroupShort, "group", group.Ref(), "count", count, "least", minimum)
-			short = append(short, wait.WithSubject(group.Ref()))
+			short = append(short, describeShortGroup(group.Ref(), count, minimum))
 		}
 	}
 	return short
+}
+
+func describeShortGroup(group topology.Ref, count, least int) condition.Condition {
+	return condition.Of(condition.GroupShort, "group", group, "name", group.Name, "count", count, "least", least).WithSubject(group)
 }

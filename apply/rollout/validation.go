@@ -265,7 +265,7 @@ func (a *assessment) checkGroupSize(group trackedGroup, minimum int) condition.C
 	if wait := a.checkNewInstances(group.Ref); wait.IsSet() {
 		return wait
 	}
-	return condition.Of(condition.GroupShort, "group", group.Ref, "count", have, "least", needed).WithSubject(group.Ref)
+	return describeShortGroup(group.Ref, have, needed)
 }
 
 // checkNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.

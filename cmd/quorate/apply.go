@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -255,7 +256,7 @@ func (a *applier) awaitSession(ctx context.Context, open func() (*sync.Session, 
 // if the plan has an action that needs --confirm.
 func (a *applier) confirmPlan(ctx context.Context, planned planning.Planned) (bool, error) {
 	if why := planned.UnconfirmedAction(); why.IsSet() {
-		return false, unconfirmedError(why)
+		return false, unconfirmedError(why, planned.Confirmations.Unused(), a.planConfirmations())
 	}
 
 	if a.yes || planned.Plan.Empty() {
@@ -410,6 +411,12 @@ func noProgressError(why condition.Condition, limit time.Duration) error {
 	return fmt.Errorf("no progress for %s: %s", printable.Duration(limit), why)
 }
 
-func unconfirmedError(why condition.Condition) error {
+// unconfirmedError says that an action lacks its confirmation. It names the IDs given in --confirm that the plan has no use for.
+func unconfirmedError(why condition.Condition, unused, given []string) error {
+	wrong := slices.DeleteFunc(slices.Clone(given), func(id string) bool { return !slices.Contains(unused, id) })
+	if len(wrong) > 0 {
+		return fmt.Errorf("nothing was changed: --confirm %s is mistyped or out of date: %s; give that ID in --confirm",
+			printable.Line(strings.Join(wrong, ",")), why)
+	}
 	return fmt.Errorf("nothing was changed: %s; without a commit, give the ID in --confirm", why)
 }

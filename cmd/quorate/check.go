@@ -66,6 +66,7 @@ quorate check CLUSTER --state-store s3://BUCKET needs no manifest.`, exitOK, exi
 		}
 		return checkLocally(cmd, args)
 	}
+	acceptShortName(cmd, &opts.selection, &opts.service)
 	return cmd
 }
 

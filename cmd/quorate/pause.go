@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 const stateStoreHelp = `The state store comes from --state-store, or else from the cluster's manifest in
@@ -60,11 +61,15 @@ to stop. The service records the pause in the audit log.
 	})
 
 	ask := func(ctx context.Context, out io.Writer, cluster string) error {
-		if err := target.service.post(ctx, cluster, "pause", url.Values{"reason": {reason}}); err != nil {
+		header, err := target.service.post(ctx, cluster, "pause", url.Values{"reason": {reason}})
+		if err != nil {
 			return fmt.Errorf("%s may not be paused: %w; with --state-store, this command needs no service", cluster, err)
 		}
 
 		fmt.Fprintf(out, pausedMessage, cluster)
+		if previous, err := url.QueryUnescape(header.Get(web.ReplacedPauseHeader)); err == nil && previous != "" {
+			fmt.Fprintf(out, "It was already paused: %s\n", printable.Line(previous))
+		}
 		return nil
 	}
 
@@ -131,7 +136,7 @@ func (t *pauseTarget) resumeThroughService(ctx context.Context, out io.Writer, n
 	if err != nil {
 		return fmt.Errorf("%s is not resumed: %w", name, err)
 	}
-	if err := t.service.post(ctx, name, "resume", nil); err != nil {
+	if _, err := t.service.post(ctx, name, "resume", url.Values{}); err != nil {
 		return fmt.Errorf("%s may still be paused: %w", name, err)
 	}
 
@@ -190,7 +195,7 @@ func reportRemainingBlockers(ctx context.Context, out io.Writer, cluster located
 	accepted, _, readErr := records.AcceptedSettings(ctx, cluster.store)
 	if accepted.WaitingRestore != "" {
 		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. "+
-			"That begins now if its confirmation is still valid; see quorate status.\n", printable.Line(accepted.WaitingRestore))
+			"That begins now if its confirmation is still valid.\n", printable.Line(accepted.WaitingRestore))
 	}
 
 	switch {
@@ -346,10 +351,14 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 	if arn, err := provider.CallerARN(ctx, region); err == nil {
 		return arn
 	}
+	return localUser() + ", AWS identity unknown"
+}
 
+// localUser returns USER@HOST.
+func localUser() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {
 		name = u.Username
 	}
-	return fmt.Sprintf("%s@%s, AWS identity unknown", name, access.Identity("").Host)
+	return name + "@" + access.Identity("").Host
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/url"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +20,7 @@ func reconcileCommand() *cobra.Command {
 web UI does. Pauses, windows and halts still apply. The command does not wait
 for the result; quorate status CLUSTER --wait does.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := service.post(cmd.Context(), args[0], "check", nil); err != nil {
+			if _, err := service.post(cmd.Context(), args[0], "check", url.Values{}); err != nil {
 				return fmt.Errorf("request a reconcile of %s: %w", args[0], err)
 			}
 

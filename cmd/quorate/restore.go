@@ -155,7 +155,7 @@ func (r *restoreRun) planConfirmedRestore(ctx context.Context) (planning.Planned
 	}
 	if why := planned.Cluster.Policy.Paused; why != "" {
 		return planning.Planned{}, fmt.Errorf(
-			"nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
+			"nothing was changed: the cluster is paused (%s); %s", why, planned.Cluster.Policy.PausedBy.Remedy(planned.Cluster.Name))
 	}
 	if err := r.change.checkServiceCommit(ctx); err != nil {
 		return planning.Planned{}, err
@@ -180,7 +180,7 @@ func (r *restoreRun) planConfirmedRestore(ctx context.Context) (planning.Planned
 	}
 
 	if why := planned.UnconfirmedAction(); why.IsSet() {
-		return planning.Planned{}, unconfirmedError(why)
+		return planning.Planned{}, unconfirmedError(why, planned.Confirmations.Unused(), r.planConfirmations())
 	}
 	return planned, nil
 }

@@ -28,6 +28,8 @@ type serviceClient struct {
 	url, tokenFile string
 	// cluster is the cluster to report. It is empty for all.
 	cluster string
+	// shortName is the first argument, if that is neither a path nor a whole name; see [acceptShortName].
+	shortName string
 }
 
 // A serviceBoard is the response to GET /api/clusters.
@@ -43,7 +45,7 @@ func (s *serviceClient) addFlags(cmd *cobra.Command) {
 
 	// A command line that says where the cluster is stays local, so that it works while the service is down.
 	cli.AddCheck(cmd, func() error {
-		isLocal := flags.Changed("file") || flags.Changed("state-store") || hasPathArgument(flags.Args())
+		isLocal := flags.Changed("file") || flags.Changed("state-store") || s.hasPathArgument(flags.Args())
 		if s.url != "" && isLocal {
 			return errors.New("--server takes no PATH, --file or --state-store; name a cluster instead")
 		}
@@ -57,8 +59,8 @@ func (s *serviceClient) addFlags(cmd *cobra.Command) {
 	})
 }
 
-func hasPathArgument(args []string) bool {
-	return len(args) > 1 || (len(args) == 1 && !isClusterName(args[0]))
+func (s *serviceClient) hasPathArgument(args []string) bool {
+	return len(args) > 1 || (len(args) == 1 && !isClusterName(args[0]) && s.shortName == "")
 }
 
 // fetchStatuses returns the service's statuses, the most urgent first. It prints the warnings and errors of the head commit
@@ -149,20 +151,22 @@ func (s *serviceClient) getClusters(ctx context.Context, into any) error {
 	return nil
 }
 
-// post does what a button on the cluster's page does. The service checks that the user is an operator.
-func (s *serviceClient) post(ctx context.Context, cluster, action string, form url.Values) error {
+// post does what a button on the cluster's page does, and returns the header of the response. The service checks that the user is an
+// operator. Without sign-in, it records the local user's name.
+func (s *serviceClient) post(ctx context.Context, cluster, action string, form url.Values) (http.Header, error) {
+	form.Set("user", localUser())
 	request, err := s.newRequest(ctx, http.MethodPost, "/clusters/"+cluster+"/"+action, strings.NewReader(form.Encode()))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	request.Header.Set("Accept", "text/plain")
 
 	response, err := send(request, http.StatusNoContent)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return response.Body.Close()
+	return response.Header, response.Body.Close()
 }
 
 // send returns the response to a request, if it has the wanted status code.

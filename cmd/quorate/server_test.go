@@ -31,10 +31,13 @@ func serveUI(t *testing.T) (url string, actions chan string) {
 	board.SetStatus(s, web.Commit{}, web.Commit{})
 	board.SetReviewFailure(condition.Of(condition.ReviewsStopped, "why", "the token has expired"))
 
-	record := func(action string) func(context.Context, string, state.Request) error {
-		return func(_ context.Context, cluster string, r state.Request) error {
+	record := func(action string) web.PauseFunc {
+		return func(_ context.Context, cluster string, r state.Request) (*state.Pause, error) {
 			actions <- strings.TrimSpace(fmt.Sprint(action, " ", cluster, " ", r.Reason))
-			return nil
+			if r.By != localUser()+", not signed in" || r.Source != "cli" {
+				t.Errorf("the %s is attributed to %q by %q, want the local user by cli", action, r.By, r.Source)
+			}
+			return &state.Pause{Reason: "Müller's audit", By: "ada"}, nil
 		}
 	}
 	server := httptest.NewServer(web.Handler(web.Config{
@@ -62,7 +65,7 @@ func TestCommandsUseTheServerOfTheEnvironment(t *testing.T) {
 		"pause gives its reason": {
 			line:       "pause ha.example.com --reason sale",
 			wantAction: "pause ha.example.com sale",
-			wantText:   "is paused",
+			wantText:   `is paused.*\nIt was already paused: Müller's audit \(by ada\)`,
 		},
 		"resume says if there was no pause": {
 			line:       "resume ha.example.com",
@@ -76,6 +79,18 @@ func TestCommandsUseTheServerOfTheEnvironment(t *testing.T) {
 		"status describes a named cluster with its groups": {
 			line:     "status ha.example.com",
 			wantText: `GROUP +WANTED +UP-TO-DATE +READY\nnodes +3 +1 +unknown\n`,
+		},
+		"status takes the first label of a name": {
+			line:     "status ha",
+			wantText: `Cluster: +ha.example.com\n`,
+		},
+		"so does check": {
+			line:     "check ha",
+			wantText: `Cluster: +ha.example.com\n`,
+		},
+		"a word that is neither a path nor a label": {
+			line:     "status h",
+			wantText: `there is no path h, and no known cluster's name begins with "h."`,
 		},
 		"status warns of failing reviews": {
 			line:     "status",
@@ -130,9 +145,9 @@ func TestResumeReturnsOnceTheStatusHasFollowed(t *testing.T) {
 			board.SetStatus(pausedFor(pause.String()), web.Commit{}, web.Commit{})
 			board.SetPause(name, pause)
 
-			resume := func(context.Context, string, state.Request) error {
+			resume := func(context.Context, string, state.Request) (*state.Pause, error) {
 				board.SetPause(name, nil)
-				return nil
+				return pause, nil
 			}
 			handler := web.Handler(web.Config{Board: board, Metrics: http.NotFoundHandler(), Pause: resume, Resume: resume})
 
@@ -177,7 +192,7 @@ func TestABadCommandLineHasOneExitCode(t *testing.T) {
 		"a required flag is missing":    "secret dockerconfig",
 		"a cluster is missing":          "resume",
 		"a server is missing":           "reconcile ha.example.com",
-		"a server is given with a path": "status --server http://localhost clusters",
+		"a server is given with a path": "status --server http://localhost ./clusters",
 		"a server has no scheme":        "status --server localhost:8081",
 		"two flags exclude each other":  "history --verify --steps",
 	} {
@@ -202,5 +217,15 @@ func TestAnArgumentNamesAClusterOrAPath(t *testing.T) {
 				t.Errorf("error = %v, want %q", err, tc.want)
 			}
 		})
+	}
+}
+
+func TestAWrongConfirmationIsNamed(t *testing.T) {
+	why := condition.Of(condition.RequestFailed, "why", "confirm retry-1")
+
+	// retry-0 is a spent ID in the annotation, which this user has not typed.
+	err := unconfirmedError(why, []string{"retry-0", "retry-l"}, []string{"plan-2", "retry-l"})
+	if want := "--confirm retry-l is mistyped or out of date: confirm retry-1"; !strings.Contains(err.Error(), want) {
+		t.Errorf("error = %v, want %q", err, want)
 	}
 }

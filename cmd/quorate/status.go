@@ -59,6 +59,7 @@ pushed a fix, and ends if the service has yet to see that.`, exitFailure),
 	cmd.Flags().DurationVar(&opts.wait, "wait", 0,
 		"wait at most this long for all clusters to be Healthy and Synced; progress goes to standard error")
 	opts.service.addFlags(cmd)
+	acceptShortName(cmd, &opts.selection, &opts.service)
 	return cmd
 }
 

@@ -85,7 +85,7 @@ func TestStatusQueriesRunningService(t *testing.T) {
 		"no token":                {"", "/", `401.*sign in first; give an ID token`, true},
 		"an unknown cluster":      {"hush", "/ --cluster prod", `knows no cluster prod`, true},
 		"a broken commit":         {"hush", "/broken", `commit 9f2c41d: a.yaml:4:3: .*\nCLUSTER`, true},
-		"a path":                  {"hush", "/ clusters", `takes no PATH`, true},
+		"a path":                  {"hush", "/ ./clusters", `takes no PATH`, true},
 	} {
 		t.Setenv("QUORATE_TOKEN", c.token)
 		var out strings.Builder
@@ -105,9 +105,9 @@ func TestCheckSaysWhoMustActAndHow(t *testing.T) {
 	defer server.Close()
 	t.Setenv("QUORATE_TOKEN", "hush")
 	for cluster, want := range map[string]string{
-		"dev":  `Health: +Healthy .*\nSync: +Synced\n`,
+		"dev":  `Health: +Healthy .*\nSync: +Synced\n\ndev is healthy\n`,
 		"shop": `Sync: +Paused\n  paused: sale.*\n    who must act: operator.*\n    next: run quorate resume`,
-		"lab":  `Sync: +Blocked\n  two instances in a row .*\n    who must act: operator.*\n    next: .*\n    details: .*has stopped replacing them`,
+		"lab":  `Sync: +Blocked\n  two instances in a row .*\n    who must act: operator.*\n    next: .*\n    details: .*has stopped replacing them(?s:.*)\nlab is healthy, but its sync is Blocked\n`,
 	} {
 		out, err := executeLine(t, "check --server "+server.URL+" --cluster "+cluster)
 		if err != nil || !regexp.MustCompile(want).MatchString(out) {

@@ -20,17 +20,6 @@ func (c Condition) NeedsPerson() bool {
 	return c.Who.IsPerson() && !c.IsUnobservable() && !c.Is(usuallyTransient...)
 }
 
-// pointingToCheck lists the messages that have no remedy other than to run quorate check.
-var pointingToCheck = []MessageID{
-	EtcdDefragWaits, EtcdHealthUnknown, EtcdMemberUnhealthy, EtcdMemberUnknown, EtcdNearQuota, EtcdReadOnly,
-	EtcdTooFewHealthy, GroupShort, LastToServe,
-}
-
-// PointsToCheck reports whether the remedy is only to run quorate check. The output of that command omits such a remedy.
-func (c Condition) PointsToCheck() bool {
-	return c.Override == "" && c.Is(pointingToCheck...)
-}
-
 // withKnownEnd lists the messages that announce a wait that ends at [Condition.Until], if that is set. For others, that
 // is a time limit.
 var withKnownEnd = []MessageID{CanaryBaking, InstanceDraining, NameRemembered, NodeUnhealthy, VolumeJustChanged}

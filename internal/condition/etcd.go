@@ -25,7 +25,7 @@ var (
 	EtcdNearQuota = CodeEtcdFull.define("EtcdNearQuota", message{
 		actor:       Author,
 		text:        "etcd {etcd} is over {percent}% of its quota",
-		remedy:      "run quorate check",
+		remedy:      "delete objects that you do not need, or raise ETCD_QUOTA_BACKEND_BYTES in etcdClusters[{etcd}].manager.env",
 		explanation: "At its quota etcd raises the NOSPACE alarm and rejects writes.",
 	})
 )
@@ -59,7 +59,7 @@ var (
 	EtcdReadOnly = CodeEtcdRejectsWrites.define("EtcdReadOnly", message{
 		actor:       Service,
 		text:        "the Kubernetes API rejects writes, because etcd is out of space",
-		remedy:      "run quorate check",
+		remedy:      "if that lasts, raise ETCD_QUOTA_BACKEND_BYTES in manager.env of the etcd cluster that is full",
 		explanation: "No node can be drained or register, so only a rollout that raises etcd's quota goes on.",
 	})
 )
@@ -92,7 +92,7 @@ var (
 	ChangeGated = CodeChangeGated.define("ChangeGated", message{
 		actor: Operator,
 		text:  "changing {what} can terminate the control-plane instance in {zone}, which is not safe yet: {why}",
-		remedy: "repair the nodes that quorate check lists; if they need this change to recover, make it by hand for one group at " +
+		remedy: "repair the unhealthy control-plane nodes; if they need this change to recover, make it by hand for one group at " +
 			"a time, for example: aws autoscaling resume-processes --auto-scaling-group-name NAME",
 		explanation: "Some settings of an Auto Scaling group, such as its size or suspended processes, can make AWS terminate an " +
 			"instance. Quorate changes them in one zone at a time, and only while all other zones are healthy.",
@@ -101,7 +101,7 @@ var (
 	EtcdGrowthGated = CodeChangeGated.define("EtcdGrowthGated", message{
 		actor: Operator,
 		text:  "etcd members are added only while all control-plane nodes are healthy: {why}",
-		remedy: "repair the nodes that quorate check lists; if that takes a commit, revert the new members until the nodes have " +
+		remedy: "repair the unhealthy control-plane nodes; if that takes a commit, revert the new members until the nodes have " +
 			"recovered",
 		explanation: "Adding a member raises the size of the quorum before the new member can vote.",
 	})
@@ -109,14 +109,14 @@ var (
 	SnapshotImpossible = CodeChangeGated.define("SnapshotImpossible", message{
 		actor:       Operator,
 		text:        "there is no fresh snapshot of etcd {etcd}, and none can be taken: {why}",
-		remedy:      "check the etcd members with quorate check",
+		remedy:      "restore the health of a member of etcd {etcd}; /var/log/etcd.log on its node has the cause",
 		explanation: "Quorate takes a snapshot of etcd before it terminates a control-plane instance.",
 	})
 
 	EtcdVolumeUnknown = CodeChangeGated.define("EtcdVolumeUnknown", message{
 		actor:       Operator,
 		text:        "no etcd volume was found for {group}, so terminating its instance may be unsafe",
-		remedy:      "list the volumes with quorate check",
+		remedy:      "check that its zone has a volume with the cluster's tag and k8s.io/etcd/NAME for each etcd cluster",
 		explanation: "A control-plane group should have one volume in its zone for each etcd cluster.",
 	})
 )
@@ -211,7 +211,7 @@ var (
 	EtcdHealthUnknown = CodeEtcdHealthUnknown.define("EtcdHealthUnknown", message{
 		actor:  Service,
 		text:   "the health of {members} of etcd {etcd} is unknown",
-		remedy: "see why with quorate check",
+		remedy: "if that lasts, check that their nodes run, and that Quorate can reach them",
 		explanation: "Quorate terminates no control-plane instance while an etcd member on another one is unreachable, because quorum " +
 			"may depend on that member.",
 	})
@@ -219,7 +219,7 @@ var (
 	EtcdMemberUnknown = CodeEtcdHealthUnknown.define("EtcdMemberUnknown", message{
 		actor:       Service,
 		text:        "the health of member {member} of etcd {etcd} is unknown{why}",
-		remedy:      "see why with quorate check",
+		remedy:      "if that lasts, check that its node runs, and that Quorate can reach it",
 		explanation: "The member is unreachable, or a majority of the members could not confirm its state.",
 	})
 )
@@ -232,14 +232,14 @@ var (
 		actor: Service,
 		text: "{without}only {healthy} of {voters} members of etcd {etcd} {are} healthy, and quorum takes {majority}; {down} " +
 			"must recover first",
-		remedy:      "check the members with quorate check",
+		remedy:      "if that lasts, read /var/log/etcd.log on their nodes",
 		explanation: "etcd would lose quorum if another member went down.",
 	})
 
 	EtcdMemberUnhealthy = CodeEtcdNotReady.define("EtcdMemberUnhealthy", message{
 		actor:       Service,
 		text:        "member {member} of etcd {etcd} is unhealthy{why}",
-		remedy:      "see why with quorate check",
+		remedy:      "if that lasts, read /var/log/etcd.log on its node",
 		explanation: "The member is down, lags behind the leader, or has raised an alarm.",
 	})
 
@@ -304,7 +304,6 @@ var (
 	EtcdDefragWaits = CodeEtcdMaintenance.define("EtcdDefragWaits", message{
 		actor:       Service,
 		text:        "the defragmentation of etcd {etcd} waits: {why}",
-		remedy:      "see why with quorate check",
 		explanation: "A member serves no requests while it is defragmented, so the other members must keep quorum without it.",
 	})
 

@@ -32,3 +32,10 @@ func WithoutReverts(all []Condition) (forward []Condition) {
 	}
 	return forward
 }
+
+// WithHandBack returns a copy of [ManifestGone] whose remedy has the command that makes the service forget the cluster. store is the
+// URL of its state store.
+func (c Condition) WithHandBack(store, cluster string) Condition {
+	c.JudgedRemedy = "put it back, or hand the cluster back: aws s3 rm " + store + "/.quorate/" + cluster + "/settings.json"
+	return c
+}

@@ -147,7 +147,7 @@ var (
 	RestoreLacksVolumes = CodeRestoreImpossible.define("RestoreLacksVolumes", message{
 		actor:  Operator,
 		text:   "nothing was stopped, because AWS has not provided the new volume {volumes}; {do}",
-		remedy: "check the EBS quotas and the volume's KMS key with quorate doctor, then confirm with a new ID from quorate backups",
+		remedy: "check the EBS quotas, and that Quorate's role may use the volume's KMS key; then confirm with a new ID from quorate backups",
 		explanation: "A restore creates its volumes before it stops the control plane. EC2 accepts a request whose KMS key the role may " +
 			"not use, and then fails or discards the volume. An encrypted volume that names no key gets the account's default key.",
 	})
@@ -168,7 +168,7 @@ var (
 	RestoreOverdue = CodeRestoreOverdue.define("RestoreOverdue", message{
 		actor: Operator,
 		text:  "the restore has made no progress for {for} ({why}); {do}",
-		remedy: "run quorate check and read /var/log/etcd.log on the control-plane nodes, and terminate any that hangs; to start " +
+		remedy: "read /var/log/etcd.log on the control-plane nodes, and terminate any that hangs; to start " +
 			"over, confirm a new ID from quorate backups",
 		explanation: "Quorate keeps waiting. The volumes from before the restore are kept. A new confirmation restarts the restore, " +
 			"with the launch templates of the commit that contains it.",

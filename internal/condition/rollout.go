@@ -553,7 +553,7 @@ var (
 	GroupShort = CodeGroupShort.define("GroupShort", message{
 		actor:       AWS,
 		text:        "{group} has only {count} of {least} instances in service",
-		remedy:      "see the group's recent activity: quorate check",
+		remedy:      "if that lasts, see why: aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {name}",
 		explanation: "Auto Scaling launches the missing instances, unless capacity or a quota prevents it.",
 	})
 
@@ -584,7 +584,7 @@ var (
 	LastToServe = CodeControlPlaneRecovers.define("LastToServe", message{
 		actor:       Service,
 		text:        "instance {instance} is the only usable target of {balancer}; one in another zone must be healthy first",
-		remedy:      "check the other nodes with quorate check",
+		remedy:      "if that lasts, repair the control-plane nodes that are unhealthy in {balancer}",
 		explanation: "Taking this instance out of service would leave the load balancer without an API server.",
 	})
 

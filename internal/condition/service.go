@@ -9,15 +9,27 @@ var (
 	Paused = CodePaused.define("Paused", message{
 		actor:       Operator,
 		text:        "paused: {why}",
-		remedy:      "run quorate resume {cluster}, or remove quorate.dev/paused",
+		remedy:      "run quorate resume {cluster}",
 		explanation: "No new change starts. A node replacement in progress continues until it is safe to stop.",
 	})
 
 	DriftPaused = CodePaused.define("DriftPaused", message{
 		actor:       Operator,
 		text:        "paused, so drift{by} is not corrected: {fields}; {do}",
-		remedy:      "run quorate resume, or remove quorate.dev/paused",
+		remedy:      "end the pause",
 		explanation: "AWS was changed outside Quorate. The change is reverted when the cluster is resumed.",
+	})
+)
+
+// The code ClusterDeleted, and its messages.
+var (
+	CodeClusterDeleted = defineCode("ClusterDeleted", "The cluster's deletion has finished. Remove its folder.")
+
+	ClusterDeleted = CodeClusterDeleted.define("ClusterDeleted", message{
+		actor:       Author,
+		text:        "the cluster has been deleted: {left}",
+		remedy:      "remove its folder from Git; its keys and etcd backups stay in {store} until you delete them",
+		explanation: "kops refuses the name for a new cluster while the state store has the files of the old one.",
 	})
 )
 

@@ -62,7 +62,8 @@ func (d *doctor) checkEtcd(ctx context.Context) (found []findings.Finding) {
 		return d.downgradeIfPlanOnly(errorFinding(err, allowAPIAccessAction))
 	}
 	if len(controlPlane.Reports) == 0 {
-		return newFinding(findings.Failure, "the cluster has no etcd volumes", "run quorate check")
+		return newFinding(findings.Failure, "the cluster has no etcd volumes",
+			"check the account and the region; if the volumes were deleted, restore a backup that quorate backups lists")
 	}
 
 	for _, report := range controlPlane.Reports {
@@ -86,7 +87,7 @@ func reportMembers(etcd etcdstatus.Report) []findings.Finding {
 	}
 	return newFinding(findings.Warning,
 		fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, member, etcd.Reasons[member]),
-		"run quorate check")
+		"read /var/log/etcd.log on its node")
 }
 
 // observeControlPlane reads the cluster's instances. It returns findings, and the caller skips its check, if that fails or there

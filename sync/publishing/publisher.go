@@ -57,6 +57,8 @@ func New(cfg Config) *Publisher { return &Publisher{cfg: cfg, clusters: map[stri
 
 // Facts are what a reconcile has found out besides the status.
 type Facts struct {
+	// Began is when the reconcile began.
+	Began time.Time
 	// Commit is the one that was reconciled, and LastChange the one that has last changed the manifests, if that is known.
 	Commit, LastChange web.Commit
 	// Digest is the hash of the cluster's manifests, or empty if they are not valid.
@@ -98,11 +100,11 @@ func (p *Publisher) updateAndPublish(ctx context.Context, cluster string, change
 
 	current := entry.status.WithRepositoryFailure(failure)
 	events := p.cfg.Notifier.Observe(current) // a refused head is notified once, and not for each cluster
-	current = current.WithRefusedHead(p.currentRefusal())
+	current = current.WithDriftFirst().WithRefusedHead(p.currentRefusal())
 	current.Notices = slices.Concat(p.listDamaged(), current.Notices)
 	current.Service = p.cfg.Service
 	if entry.MonitorOnly {
-		current.Service = status.Service{State: status.ServiceNone}
+		current.Service = p.cfg.Service.AfterRemoval()
 	}
 
 	p.cfg.Board.SetStatus(current, entry.Commit, entry.LastChange)
@@ -126,6 +128,7 @@ func (p *Publisher) SetReconciled(ctx context.Context, next status.Status, facts
 		entry.paused = next.Reconcile.Paused
 		entry.replaceStatus(next)
 	})
+	p.cfg.Board.AnswerCheck(next.Name, facts.Began)
 }
 
 // replaceStatus stores the status of a reconcile. It keeps the previous region and Kubernetes version if a failed reconcile could
@@ -137,7 +140,7 @@ func (entry *publication) replaceStatus(next status.Status) {
 		next.Kubernetes = last.Kubernetes
 	}
 	if next.Health.ObservedAt.IsZero() || next.Health.ObservedAt.Before(last.Health.ObservedAt) {
-		next.Health = last.Health
+		next = next.WithHealth(last.Health)
 	}
 
 	next.Reconcile = status.Reconcile{Deleted: next.Reconcile.Deleted} // the other fields would keep the whole plan in memory
@@ -165,7 +168,7 @@ func (p *Publisher) Republish(ctx context.Context, cluster string) (observedAt t
 func (p *Publisher) ExpireHealth(ctx context.Context, cluster string, maxAge time.Duration) {
 	p.updateAndPublish(ctx, cluster, func(entry *publication) {
 		if !entry.status.Health.ObservedAt.IsZero() {
-			entry.status.Health = entry.status.Health.Expire(p.cfg.Access.Now(), maxAge)
+			entry.status = entry.status.WithHealth(entry.status.Health.Expire(p.cfg.Access.Now(), maxAge))
 		}
 	})
 }

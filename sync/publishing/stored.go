@@ -147,7 +147,7 @@ func (p *Publisher) withdrawFromStoredStatus(ctx context.Context, cluster desire
 	}
 	return state.Update(ctx, store, status.StoredFileName, func(stored *status.Stored) error {
 		if stored.Service == p.cfg.Elector.Folder() {
-			stored.Status.Service = status.Service{State: status.ServiceNone}
+			stored.Status.Service = stored.Status.Service.AfterRemoval()
 		}
 		return nil
 	})

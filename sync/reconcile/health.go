@@ -107,6 +107,13 @@ func listBootRevisions(have topology.Topology) map[topology.Ref]string {
 func (f healthFacts) withReport(seen actual.Observation, canProbeEtcd bool) healthFacts {
 	f.settings.CanProbeEtcd = canProbeEtcd
 	f.report = health.Assess(seen, f.settings, f.report)
+
+	var controlPlane []health.Node
+	if seen.ControlPlane != nil {
+		controlPlane = health.AssessControlPlane(*seen.ControlPlane, f.settings.Rolling).Nodes
+	}
+	f.report.Census = health.TakeCensus(seen.State, f.observed.At, seen.Kubernetes.Nodes, controlPlane)
+
 	if len(seen.Kubernetes.Pods) > 0 {
 		f.namespaces = seen.Kubernetes.CriticalNamespaces()
 	}
@@ -140,10 +147,15 @@ func listLaunchingGroups(result Result) (groups []topology.Ref) {
 // plannedDowntime returns why the cluster is expected to be down: a restore, a deletion or a stop. Otherwise it returns zero.
 func plannedDowntime(result Result) condition.Condition {
 	planned := result.Planned
-	deletionStarted := result.Mode == input.ModeTeardown || planned.Identity.DeletionBegan() || planned.IsDeleted()
+	deletionStarted := result.Mode == input.ModeTeardown || planned.Identity.DeletionBegan()
 	switch {
 	case planned.Restore.Running().IsSet():
 		return planned.Restore.Running()
+	case planned.IsDeleted():
+		return condition.Of(condition.ClusterDeleted,
+			"left", describeRemains(planned.State.Leftovers),
+			"store", planned.Cluster.ConfigBase,
+		)
 	case planned.Plan.IsTeardown() && deletionStarted:
 		return condition.Of(condition.ClusterEnds)
 	case planned.Stopped():

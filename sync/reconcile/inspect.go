@@ -105,7 +105,7 @@ func planOrObserve(ctx context.Context, planner planning.Planner, cluster desire
 		observed.Plan = planned.Plan
 		observed.Accepted = stored.Accepted
 		observed.Restore.Log = stored.Restores
-		observed.Cluster.Policy.Paused = findPause(cluster, stored)
+		observed.Cluster.Policy.Paused, observed.Cluster.Policy.PausedBy = findPause(cluster, stored)
 		planned = observed
 	}
 

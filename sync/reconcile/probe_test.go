@@ -47,3 +47,19 @@ func TestAProbeWithoutAWSJudgesOnlyInstancesThatAreCurrent(t *testing.T) {
 		})
 	}
 }
+
+func TestAProbeTakesACensusOfTheNodesThatItHasRead(t *testing.T) {
+	read := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	last := healthFacts{observed: actual.Observation{At: read}}
+	seen := actual.Observation{At: read.Add(time.Minute)}
+	seen.Kubernetes.Nodes = actual.Nodes{HasAccess: true, ByInstance: map[string]kube.Node{"i-failed": {}}}
+
+	census := last.withReport(seen, true).report.Census
+
+	if got := census.NodeOf("i-failed"); got != health.NodeNotReady {
+		t.Errorf("the node is %q, want NotReady", got)
+	}
+	if !census.ListedAt.Equal(read) {
+		t.Errorf("the instances were listed at %s, want the last read of AWS", census.ListedAt)
+	}
+}

@@ -98,7 +98,7 @@ func listEtcdWarnings(report apply.Report) []string {
 	for _, usage := range report.EtcdUsage() {
 		switch {
 		case usage.NoSpace: // only reached if the service may not repair it; otherwise it reports no success
-			warnings = append(warnings, "etcd "+usage.Name+" rejects writes (NOSPACE): see quorate check")
+			warnings = append(warnings, "etcd "+usage.Name+" rejects writes (NOSPACE)")
 		case usage.Warning.IsSet():
 			warnings = append(warnings, usage.Warning.String())
 		}
@@ -106,8 +106,13 @@ func listEtcdWarnings(report apply.Report) []string {
 	return warnings
 }
 
-// DescribeLeftovers describes what remains of a deleted cluster: etcd snapshots and other leftover resources.
+// DescribeLeftovers says that a cluster is deleted, and what remains of it.
 func DescribeLeftovers(leftovers []actual.Leftover) string {
+	return "deleted; " + describeRemains(leftovers)
+}
+
+// describeRemains describes what remains of a deleted cluster: etcd snapshots and other leftover resources.
+func describeRemains(leftovers []actual.Leftover) string {
 	snapshots := 0
 	var others []string
 	for _, leftover := range leftovers {
@@ -118,7 +123,7 @@ func DescribeLeftovers(leftovers []actual.Leftover) string {
 		}
 	}
 
-	text := "deleted; " + printable.Count(snapshots, "snapshot of its etcd volumes is kept", "snapshots of its etcd volumes are kept")
+	text := printable.Count(snapshots, "snapshot of its etcd volumes is kept", "snapshots of its etcd volumes are kept")
 	if len(others) > 0 {
 		text += "; left to you: " + printable.JoinFirst(others, 3, "; ")
 	}

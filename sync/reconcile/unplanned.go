@@ -61,7 +61,7 @@ func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request) (_ unplan
 	if stored.Accepted.Name != "" {
 		cluster = stored.Accepted.Cluster()
 	}
-	cluster.Policy.Paused = findPause(req.Cluster, stored)
+	cluster.Policy.Paused, cluster.Policy.PausedBy = findPause(req.Cluster, stored)
 
 	run := reconcileRun{Request: req, cfg: r.cfg}
 	run.Cluster = cluster
@@ -141,7 +141,7 @@ func observeAWS(ctx context.Context, planner planning.Planner, cluster desired.C
 
 // findPause returns why a cluster without a plan is paused, or "". Its manifests may be invalid, so the annotation of the accepted
 // ones counts too.
-func findPause(given desired.Cluster, stored records.Stored) string {
+func findPause(given desired.Cluster, stored records.Stored) (string, condition.PauseSource) {
 	annotation := cmp.Or(given.Policy.Paused, stored.Accepted.Paused)
-	return stored.PauseReason(annotation)
+	return stored.JoinPauses(annotation)
 }

@@ -189,7 +189,7 @@ func (in Input) withProgressDeadline(s Status) Status {
 	if wait.IsSet() {
 		cause = wait.Cause()
 	}
-	remedy := cmp.Or(wait.Remedy(), "remove the cause of that wait; quorate check lists what fails")
+	remedy := cmp.Or(wait.Remedy(), "remove the cause of that wait")
 
 	exceeded := condition.Of(condition.ProgressDeadlineExceeded,
 		"time", in.Report.StalledFor.Truncate(time.Minute),

@@ -134,6 +134,8 @@ func uniqueConditions(all []condition.Condition) (kept []condition.Condition) {
 func (in Input) mainReason() condition.Condition {
 	why := in.Report.MainCondition()
 	switch {
+	case in.Failure.Is(condition.ManifestGone) && in.Cluster.ConfigBase != "":
+		return in.Failure.WithHandBack(topology.ParentFolder(in.Cluster.ConfigBase), in.Cluster.Name)
 	case in.hasFailure():
 		return in.Failure
 	case in.isRefused() && in.StaleRead.IsSet():

@@ -9,16 +9,17 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/zoneloss"
 )
 
-// Layout describes the instances of a cluster as the latest reconcile observed them.
+// Layout describes the instances of a cluster as the latest reconcile or probe observed them.
 type Layout struct {
+	// ListedAt is when AWS listed the instances. The state of their nodes and etcd members is as old as the health.
+	ListedAt time.Time `json:"instancesListedAt,omitzero"`
 	// Groups has the progress of all groups, also those of the control plane.
 	Groups []GroupProgress `json:"groups,omitempty"`
-	// ControlPlane is empty if the reconcile did not observe the control plane.
+	// ControlPlane is empty if the control plane was not observed.
 	ControlPlane []Node  `json:"controlPlane,omitempty"`
 	Workers      []Group `json:"workers,omitempty"`
 	// Stages are the groups whose instances are to be replaced, in order. StagesDuration is their estimated total duration.
@@ -27,10 +28,22 @@ type Layout struct {
 	// ZoneLoss is what the loss of each zone would cost a healthy cluster. Show it only while the cluster is healthy, and no node
 	// is starting or being replaced.
 	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
+
+	// Target and Census are what Groups, ControlPlane and Workers are computed from. Only [Build] sets them.
+	Target Target        `json:"-"`
+	Census health.Census `json:"-"`
 }
 
 // OnlyCounts returns the layout without the details of instances and zones.
-func (l Layout) OnlyCounts() Layout { return Layout{Groups: l.Groups} }
+func (l Layout) OnlyCounts() Layout { return Layout{ListedAt: l.ListedAt, Groups: l.Groups} }
+
+// HasSurge reports whether any group has more instances than it wants, for a rollout.
+func (l Layout) HasSurge() bool {
+	return slices.ContainsFunc(l.Groups, func(group GroupProgress) bool { return group.Surge > 0 })
+}
+
+// HasPlan reports whether a plan has compared the instances with the manifests.
+func (l Layout) HasPlan() bool { return l.Target.hasPlan }
 
 // A Node is a control-plane node.
 type Node struct {
@@ -105,47 +118,53 @@ type Worker struct {
 	// Outdated instances are to be replaced. Those that are also Held wait for a commit to release them.
 	Outdated bool `json:"outdated"`
 	Held     bool `json:"held,omitempty"`
+	// UpToDate says whether it matches the manifests. It is nil if no plan has compared them.
+	UpToDate *bool `json:"upToDate,omitempty"`
+	// Node is empty if Kubernetes could not be read.
+	Node health.NodeState `json:"node,omitempty"`
 }
 
 func (in Input) describeLayout() Layout {
 	layout := Layout{
-		Groups:         in.countGroups(),
 		Stages:         in.Rollout.Stages,
 		StagesDuration: time.Duration(in.Rollout.Seconds) * time.Second,
+		Target:         in.describeTarget(),
 	}
 	if len(topology.EtcdVolumes(in.State.Topology)) > 0 {
 		layout.ZoneLoss = zoneloss.Assess(in.State.Topology, in.State.Facts.Desired)
 	}
 
+	controlPlane := in.Health.Census.ControlPlane // a reconcile that only monitors reports none
 	if seen := in.Report.ControlPlane; seen != nil {
-		for _, node := range seen.Nodes {
-			layout.ControlPlane = append(layout.ControlPlane, in.describeNode(node, layout.rolloutPosition(node.Group)))
+		controlPlane = seen.Nodes
+	}
+	return layout.withCensus(health.TakeCensus(in.State, in.Health.Census.ListedAt, in.Nodes, controlPlane))
+}
+
+// withCensus returns the layout with all its instances described and counted from one census.
+func (l Layout) withCensus(census health.Census) Layout {
+	l.Census = census
+	l.ListedAt, l.Groups, l.ControlPlane, l.Workers = time.Time{}, nil, nil, nil
+
+	for _, node := range census.ControlPlane {
+		l.ControlPlane = append(l.ControlPlane, l.describeNode(node))
+	}
+
+	byGroup := map[topology.Ref][]topology.Instance{}
+	for _, instance := range census.Instances {
+		if !instance.IsInWarmPool() {
+			byGroup[instance.Owner()] = append(byGroup[instance.Owner()], instance)
 		}
 	}
 
-	for _, scalingGroup := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
-		if scalingGroup.Role == topology.ControlPlane {
-			continue
+	for _, group := range l.Target.groups {
+		l.ListedAt = census.ListedAt
+		l.Groups = append(l.Groups, l.Target.countGroup(group, byGroup[group.ref], census))
+		if !group.isControlPlane {
+			l.Workers = append(l.Workers, l.describeWorkers(group, byGroup[group.ref]))
 		}
-
-		ref := scalingGroup.Ref()
-		group := Group{
-			Name:  strings.TrimSuffix(scalingGroup.Name, "."+in.Cluster.Name),
-			Zones: scalingGroup.Zones,
-			Min:   scalingGroup.Min,
-			Max:   scalingGroup.Max,
-		}
-		layout.Workers = append(layout.Workers, in.withInstances(group, ref, layout.rolloutPosition(ref)))
 	}
-
-	addon := karpenter.ReadAddon(in.Cluster.Topology)
-	for _, ref := range topology.NodePoolsIn(in.Cluster.Rolling) {
-		pool := addon.Pool(ref.Name)
-		group := in.withInstances(Group{Name: pool.Name, Min: pool.Replicas}, ref, layout.rolloutPosition(ref))
-		group.Max = cmp.Or(pool.Max, max(pool.Replicas, group.InService)) // a pool need not have a limit
-		layout.Workers = append(layout.Workers, group)
-	}
-	return layout
+	return l
 }
 
 // rolloutPosition returns the position of a group in the order of the rollout, starting at 1. It returns 0 if none of its instances
@@ -154,26 +173,54 @@ func (l Layout) rolloutPosition(group topology.Ref) int {
 	return 1 + slices.IndexFunc(l.Stages, func(s render.Stage) bool { return s.Group == group })
 }
 
-// withInstances adds the instances of a group, and its position in the rollout, to its description.
-func (in Input) withInstances(out Group, group topology.Ref, position int) Group {
-	out.RolloutPosition = position
-	for _, instance := range in.State.Instances {
-		if instance.Owner() == group && instance.InService() {
-			out.InService++
+// describeWorkers describes a group outside the control plane, with the given instances.
+func (l Layout) describeWorkers(target targetGroup, instances []topology.Instance) Group {
+	group := Group{
+		Name:            target.title,
+		Zones:           target.zones,
+		Min:             target.minSize,
+		Max:             target.maxSize,
+		RolloutPosition: l.rolloutPosition(target.ref),
+		Held:            target.heldCount,
+	}
+	if group.RolloutPosition > 0 {
+		group.Old = len(l.Stages[group.RolloutPosition-1].Instances)
+	}
+
+	for _, instance := range instances {
+		planned := l.Target.verdicts[instance.ID]
+		worker := Worker{
+			Instance:   instance.ID,
+			Zone:       instance.Zone,
+			Type:       instance.InstanceType,
+			Kubernetes: strings.TrimPrefix(cmp.Or(planned.kubernetes, instance.KubernetesVersion), "v"),
+			Launched:   instance.Launched,
+			State:      cmp.Or(instance.Lifecycle, instance.State),
+			Outdated:   planned.isHeld || planned.isOutgoing,
+			Held:       planned.isHeld,
+			UpToDate:   l.Target.matches(instance),
+		}
+		if instance.Role != topology.Bastion {
+			worker.Node = l.Census.NodeOf(instance.ID)
+		}
+		if instance.Detached == target.ref {
+			worker.State = "Detached"
+		}
+		group.Nodes = append(group.Nodes, worker)
+
+		if instance.InService() {
+			group.InService++
 		}
 	}
 
-	var outdated []render.OutgoingInstance
-	if position > 0 {
-		outdated = in.Rollout.Stages[position-1].Instances
+	if target.isPool {
+		group.Max = cmp.Or(group.Max, max(group.Min, group.InService)) // a pool need not have a limit
 	}
-	out.Old = len(outdated)
-	out.Held = len(in.Plan.Held[group])
-	out.Nodes = in.listWorkers(group, outdated)
-	return out
+	return group
 }
 
-func (in Input) describeNode(observed health.Node, position int) Node {
+func (l Layout) describeNode(observed health.Node) Node {
+	position := l.rolloutPosition(observed.Group)
 	node := Node{
 		Group:           observed.Group.Name,
 		Zone:            observed.Zone,
@@ -183,7 +230,7 @@ func (in Input) describeNode(observed health.Node, position int) Node {
 		RolloutPosition: position,
 		Balancer:        worstBalancerState(observed.Balancers),
 		Missing:         observed.NotReady,
-		Held:            len(in.Plan.Held[observed.Group]) > 0,
+		Held:            l.Target.verdicts[observed.Instance].isHeld,
 	}
 
 	isDeregistered := node.Balancer == balancerDraining || node.Balancer == balancerOut
@@ -195,14 +242,13 @@ func (in Input) describeNode(observed health.Node, position int) Node {
 	}
 
 	for _, member := range observed.Members {
-		_, exists := in.State.Topology.Get(member.Volume)
 		node.Members = append(node.Members, Member{
 			Etcd:     member.Etcd,
 			Name:     member.Name,
 			Role:     describeRole(member),
 			Behind:   member.RaftLag,
 			Attached: member.Attached,
-			Deleted:  !exists && in.State.HasControlPlane(),
+			Deleted:  l.Census.EtcdVolumes != nil && !l.Census.EtcdVolumes[member.Volume],
 			Reason:   member.Reason,
 		})
 	}
@@ -241,31 +287,4 @@ func describeBalancerState(balancer health.Balancer) string {
 		return balancerUnhealthy
 	}
 	return balancerHealthy
-}
-
-// listWorkers lists the instances of a group, without those in its warm pool.
-func (in Input) listWorkers(group topology.Ref, outdated []render.OutgoingInstance) (workers []Worker) {
-	for _, instance := range in.State.Instances {
-		if instance.Owner() != group || instance.IsInWarmPool() {
-			continue
-		}
-
-		worker := Worker{
-			Instance:   instance.ID,
-			Zone:       instance.Zone,
-			Type:       instance.InstanceType,
-			Kubernetes: strings.TrimPrefix(instance.KubernetesVersion, "v"),
-			Launched:   instance.Launched,
-			State:      cmp.Or(instance.Lifecycle, instance.State),
-		}
-		if instance.Detached == group {
-			worker.State = "Detached"
-		}
-
-		isOutgoing := slices.ContainsFunc(outdated, func(old render.OutgoingInstance) bool { return old.ID == instance.ID })
-		worker.Held = in.Plan.IsHeld(instance)
-		worker.Outdated = worker.Held || isOutgoing
-		workers = append(workers, worker)
-	}
-	return workers
 }

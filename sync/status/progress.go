@@ -1,12 +1,12 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -17,7 +17,9 @@ type GroupProgress struct {
 	// Name is that of the InstanceGroup.
 	Name   string `json:"name"`
 	Wanted int    `json:"wanted"`
-	// UpToDate counts the instances that match the manifests. It is nil without a plan.
+	// Surge is how many instances a rollout has added to those, for as long as it runs.
+	Surge int `json:"surge,omitempty"`
+	// UpToDate counts the instances that match the manifests and have joined the cluster. It is nil if no plan has compared them.
 	UpToDate *int `json:"upToDate,omitempty"`
 	// Ready counts the instances that are Ready nodes, or for a bastion in service. It is nil if the nodes could not be read.
 	Ready *int `json:"ready,omitempty"`
@@ -37,65 +39,188 @@ func FormatCount(count *int) string {
 	return strconv.Itoa(*count)
 }
 
-// countGroups returns the progress of each group in the manifests, also of one that AWS does not have.
-func (in Input) countGroups() (groups []GroupProgress) {
-	if in.hasFailure() && in.State.Topology.Len() == 0 {
-		return nil // AWS was not observed
+// A Target is what the last plan wanted of a cluster's instances. A status keeps it, to count them again after each probe.
+type Target struct {
+	groups []targetGroup
+	// hasPlan is false if planning has failed or the plan is refused. An instance that the plan does not list may then be outdated.
+	hasPlan bool
+	// verdicts has each instance that the reconcile has seen, by ID.
+	verdicts map[string]verdict
+	// current has the launch template versions of the instances that match the manifests.
+	current map[launchVersion]bool
+}
+
+// A targetGroup is an Auto Scaling group or a pool of Karpenter, also one that AWS does not have.
+type targetGroup struct {
+	ref topology.Ref
+	// name is that of the InstanceGroup, and title that of the group in AWS without the cluster's.
+	name, title    string
+	zones          []string
+	minSize        int
+	maxSize        int
+	isPool         bool
+	isControlPlane bool
+	heldCount      int
+}
+
+// A verdict is what the plan says of one instance.
+type verdict struct {
+	isOutgoing, isHeld, keepsLostSetting bool
+	// kubernetes is its version, which only a plan reads.
+	kubernetes string
+}
+
+func (v verdict) differs() bool { return v.isOutgoing || v.isHeld || v.keepsLostSetting }
+
+type launchVersion struct {
+	group   topology.Ref
+	version string
+}
+
+func (in Input) describeTarget() Target {
+	target := Target{
+		groups:   in.listTargetGroups(),
+		hasPlan:  !in.hasFailure() && !in.isRefused(),
+		verdicts: map[string]verdict{},
+		current:  map[launchVersion]bool{},
+	}
+
+	isOutgoing := map[string]bool{}
+	for _, stage := range in.Rollout.Stages {
+		for _, instance := range stage.Instances {
+			isOutgoing[instance.ID] = true
+		}
+	}
+	keepsLostSetting := map[string]bool{}
+	for _, lost := range in.Plan.LostSettings {
+		for _, id := range lost.Instances {
+			keepsLostSetting[id] = true
+		}
+	}
+
+	for _, instance := range in.State.Instances {
+		found := verdict{
+			isOutgoing:       isOutgoing[instance.ID],
+			isHeld:           in.Plan.IsHeld(instance),
+			keepsLostSetting: keepsLostSetting[instance.ID],
+			kubernetes:       instance.KubernetesVersion,
+		}
+		target.verdicts[instance.ID] = found
+
+		// A plan does not judge an instance that is already going.
+		if !found.differs() && instance.TemplateVersion != "" && !instance.IsGone() && !instance.IsInWarmPool() {
+			target.current[launchVersion{instance.Owner(), instance.TemplateVersion}] = true
+		}
+	}
+	return target
+}
+
+func (in Input) listTargetGroups() (groups []targetGroup) {
+	isUnobserved := in.hasFailure() && in.State.Topology.Len() == 0
+	if isUnobserved || in.Deleted {
+		return nil
 	}
 
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
-		progress := in.countInstances(group.Ref())
-		progress.Name, _, _ = strings.Cut(group.Name, ".")
-		if name := group.Tags[topology.TagGroup]; name != "" {
-			progress.Name = name
-		}
-		progress.Wanted = max(group.Min, in.State.Facts.Desired[group.Ref()])
-		groups = append(groups, progress)
+		firstLabel, _, _ := strings.Cut(group.Name, ".")
+		groups = append(groups, targetGroup{
+			ref:            group.Ref(),
+			name:           cmp.Or(group.Tags[topology.TagGroup], firstLabel),
+			title:          strings.TrimSuffix(group.Name, "."+in.Cluster.Name),
+			zones:          group.Zones,
+			minSize:        group.Min,
+			maxSize:        group.Max,
+			isControlPlane: group.Role == topology.ControlPlane,
+			heldCount:      len(in.Plan.Held[group.Ref()]),
+		})
 	}
 
 	addon := karpenter.ReadAddon(in.Cluster.Topology)
 	for _, ref := range topology.NodePoolsIn(in.Cluster.Rolling) {
 		pool := addon.Pool(ref.Name)
-		progress := in.countInstances(ref)
-		progress.Name = pool.Name
-		progress.Wanted = max(progress.Wanted, pool.Replicas)
-		groups = append(groups, progress)
+		groups = append(groups, targetGroup{
+			ref:       ref,
+			name:      pool.Name,
+			title:     pool.Name,
+			minSize:   pool.Replicas,
+			maxSize:   pool.Max,
+			isPool:    true,
+			heldCount: len(in.Plan.Held[ref]),
+		})
 	}
 	return groups
 }
 
-// countInstances counts the running instances of a group. All of them count as wanted.
-func (in Input) countInstances(group topology.Ref) GroupProgress {
-	isOutdated := map[string]bool{}
-	if i := slices.IndexFunc(in.Rollout.Stages, func(s render.Stage) bool { return s.Group == group }); i >= 0 {
-		for _, instance := range in.Rollout.Stages[i].Instances {
-			isOutdated[instance.ID] = true
-		}
+// matches reports whether an instance is as the manifests describe it. It returns nil if that is unknown. An instance that was
+// launched after the plan is known only by a sibling with the same version of the launch template.
+func (t Target) matches(instance topology.Instance) *bool {
+	found, wasSeen := t.verdicts[instance.ID]
+	switch {
+	case found.differs():
+		return new(false)
+	case t.hasPlan && (wasSeen || t.current[launchVersion{instance.Owner(), instance.TemplateVersion}]):
+		return new(true)
 	}
+	return nil
+}
 
-	var running, upToDate, ready int
-	for _, instance := range in.State.Instances {
-		if instance.Owner() != group || instance.IsGone() || instance.IsInWarmPool() {
-			continue
-		}
+// countGroup returns the progress of a group with the given instances.
+func (t Target) countGroup(group targetGroup, instances []topology.Instance, census health.Census) GroupProgress {
+	running := slices.DeleteFunc(slices.Clone(instances), topology.Instance.IsGone)
 
-		running++
-		isKeptByInstance := func(lost diff.LostSetting) bool { return slices.Contains(lost.Instances, instance.ID) }
-		if !isOutdated[instance.ID] && !in.Plan.IsHeld(instance) && !slices.ContainsFunc(in.Plan.LostSettings, isKeptByInstance) {
-			upToDate++
-		}
-		isWorkingBastion := instance.Role == topology.Bastion && instance.InService()
-		if isWorkingBastion || in.Nodes.ByInstance[instance.ID].Ready {
+	var upToDate, ready, outgoing int
+	isCompared := t.hasPlan
+	for _, instance := range running {
+		node := nodeOf(instance, census)
+		if node == health.NodeReady {
 			ready++
 		}
+		if t.verdicts[instance.ID].isOutgoing {
+			outgoing++
+		}
+
+		// An instance that never boots has the new template too, and would make a failed change look partly done.
+		if node == health.NodeMissing {
+			continue
+		}
+		if matches := t.matches(instance); matches == nil {
+			isCompared = false
+		} else if *matches {
+			upToDate++
+		}
 	}
 
-	progress := GroupProgress{Wanted: running}
-	if !in.hasFailure() && !in.isRefused() {
+	progress := GroupProgress{
+		Name:   group.name,
+		Wanted: max(group.minSize, census.Sizes[group.ref]),
+		Surge:  census.Surges[group.ref],
+	}
+
+	// Karpenter launches a successor before it removes a node. Only a static pool has a size to tell the two apart by.
+	if group.isPool {
+		extra := max(0, len(running)-group.minSize)
+		if group.minSize > 0 {
+			progress.Surge = min(extra, outgoing)
+		}
+		progress.Wanted += extra - progress.Surge
+	}
+
+	if isCompared {
 		progress.UpToDate = &upToDate
 	}
-	if in.Nodes.HasAccess && in.Nodes.Err == nil {
+	if census.Nodes != nil {
 		progress.Ready = &ready
 	}
 	return progress
+}
+
+// nodeOf returns the state of an instance's node. A bastion has none, and is taken for ready while it is in service.
+func nodeOf(instance topology.Instance, census health.Census) health.NodeState {
+	switch {
+	case instance.Role != topology.Bastion:
+		return census.NodeOf(instance.ID)
+	case instance.InService():
+		return health.NodeReady
+	}
+	return health.NodeNotReady
 }

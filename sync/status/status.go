@@ -129,10 +129,10 @@ func (s Status) NeedsPerson() bool { return s.Sync == Blocked || s.Sync == Pause
 
 // MainCondition returns the one reason to show for the cluster. A health problem takes precedence over the sync reason.
 func (s Status) MainCondition() condition.Condition {
-	lacksAccess := s.Health.WorstFinding().Is(condition.HealthNoAccess) && s.Sync == Synced
+	asksForAction := s.Health.WorstFinding().Is(condition.HealthNoAccess, condition.ClusterDeleted) && s.Sync == Synced
 	isUnhealthy := s.Health.NeedsAttention() && len(s.Health.Findings) > 0
 	isUnobserved := s.Health.WorstFinding().Is(condition.FirstReconcile) && len(s.Conditions) > 0 // the sync reason says why
-	if (isUnhealthy || lacksAccess) && !isUnobserved {
+	if (isUnhealthy || asksForAction) && !isUnobserved {
 		return s.Health.WorstFinding()
 	}
 	return condition.First(s.SyncReasons()...)
@@ -204,11 +204,27 @@ func NotReconciled(name string) Status {
 	}
 }
 
-// WithHealth returns the status with the given health report, unless that report is empty or older than the current one.
+// WithHealth returns the status with the given health report, and with its instances counted from the same observation. It ignores
+// a report that is empty, or older than the current one.
 func (s Status) WithHealth(report health.Report) Status {
 	if report.State != "" && !report.ObservedAt.Before(s.Health.ObservedAt) {
 		s.Health = report
+		s.Layout = s.withCensus(s.Census.UpdatedBy(report.Census))
 	}
+	return s
+}
+
+// WithDriftFirst returns the status as [Blocked] if it waits to begin a change, beside drift that a person must resolve. The end of
+// the wait would leave that drift as it is. The change itself still only waits, so its commit and its record go by the status
+// without this.
+func (s Status) WithDriftFirst() Status {
+	i := slices.IndexFunc(s.Conditions, func(c condition.Condition) bool { return c.Is(driftSummaries...) && lastsUntilPersonActs(c) })
+	if i < 0 || s.Sync != Waiting || s.Operation.InFlight {
+		return s
+	}
+
+	s.Sync = Blocked
+	s.Conditions = slices.Concat(s.Conditions[i:i+1], s.Conditions[:i], s.Conditions[i+1:])
 	return s
 }
 
@@ -326,8 +342,15 @@ type Service struct {
 	Source string `json:"source,omitempty"`
 	// LastSeen is when a stopped service last wrote its lease, by its own clock. It is zero in the other states.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
+	// Removed is set with [ServiceNone] if the cluster's manifests have left the repository of the service in Host and Source.
+	Removed bool `json:"removed,omitempty"`
 	// HasOtherManifests is set by a command whose sync state is about local manifests that differ from the service's.
 	HasOtherManifests bool `json:"-"`
+}
+
+// AfterRemoval describes the service for a cluster whose manifests have left its repository.
+func (s Service) AfterRemoval() Service {
+	return Service{State: ServiceNone, Host: s.Host, Source: s.Source, Removed: true}
 }
 
 // Manages reports whether a service applies commits to the cluster, or will when it runs again.

@@ -245,3 +245,21 @@ func TestProgressDeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestReportedDriftBlocksAClusterWhoseCommitWaits(t *testing.T) {
+	withDrift := func(in Input) Status {
+		in.Drift.Reported = conditionOf(condition.DriftBlocked)
+		return Build(in).WithDriftFirst()
+	}
+	frozen := blockedBy(condition.OutsideWindows, false)
+
+	if got := withDrift(frozen); got.Sync != Blocked || !got.SyncReason().Is(condition.DriftBlocked) || len(got.Conditions) != 2 {
+		t.Errorf("beside a closed window: %s for %s, want Blocked for the drift, and then the window", got.Sync, got.Conditions)
+	}
+	if got := Build(frozen).WithDriftFirst(); got.Sync != Waiting {
+		t.Errorf("without drift: %s, want Waiting", got.Sync)
+	}
+	if got := withDrift(waitingFor(condition.InstanceReplaced)); got.Sync != Progressing {
+		t.Errorf("beside a rollout: %s, want Progressing", got.Sync)
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -101,7 +102,8 @@ type Report struct {
 	// Refused is set if correcting some drift is forbidden, which blocks the whole plan.
 	Refused bool
 	// Paused is set if nothing is corrected until the cluster is resumed.
-	Paused bool
+	Paused   bool
+	PausedBy condition.PauseSource
 	// SaveError is why the history could not be saved, or "".
 	SaveError string
 

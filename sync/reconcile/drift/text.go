@@ -69,7 +69,7 @@ func (r Report) describe(cluster string, findings []Finding) condition.Condition
 	case slices.ContainsFunc(findings, func(finding Finding) bool { return finding.Unmanaged }):
 		return condition.Of(condition.UnmanagedGroup, "fields", fields.Whole+describeAdders(findings))
 	case r.Paused:
-		return condition.Of(condition.DriftPaused, "by", by, "fields", fields)
+		return r.PausedBy.Advise(condition.Of(condition.DriftPaused, "by", by, "fields", fields), cluster)
 	}
 	return condition.Of(condition.DriftCorrecting, "by", by, "fields", fields)
 }

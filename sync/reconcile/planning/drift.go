@@ -59,6 +59,7 @@ func (d *draft) applyDriftPolicy(ctx context.Context, open records.Store) error 
 	}
 
 	report.Paused = d.Cluster.Policy.Paused != ""
+	report.PausedBy = d.Cluster.Policy.PausedBy
 	d.Plan = plan
 	d.Drift = &report
 	d.Cluster.Topology = withReportedDrift(d.Cluster.Topology, plan, report)

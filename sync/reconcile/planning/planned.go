@@ -127,7 +127,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 // Pause returns a condition if the cluster is paused, by annotation or by quorate pause, and otherwise zero.
 func (p Planned) Pause() condition.Condition {
 	if why := p.Cluster.Policy.Paused; why != "" {
-		return condition.Of(condition.Paused, "why", why, "cluster", p.Cluster.Name)
+		return p.Cluster.Policy.PausedBy.Advise(condition.Of(condition.Paused, "why", why, "cluster", p.Cluster.Name), p.Cluster.Name)
 	}
 	return condition.Condition{}
 }

@@ -154,7 +154,7 @@ func (p Planner) draftPlan(ctx context.Context, given desired.Cluster, opts Opti
 
 	// computeDiff replaces Cluster, so the pause is added afterwards. A cluster that cannot be planned is still reported as paused.
 	err = p.computeDiff(ctx, planned)
-	planned.Cluster.Policy.Paused = read.stored.PauseReason(cluster.Policy.Paused)
+	planned.Cluster.Policy.Paused, planned.Cluster.Policy.PausedBy = read.stored.JoinPauses(cluster.Policy.Paused)
 	if err != nil {
 		return planned, err
 	}

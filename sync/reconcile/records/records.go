@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/state"
@@ -37,15 +38,15 @@ type Stored struct {
 	Restores restore.Log
 }
 
-// PauseReason joins the reasons from quorate pause and from the annotation. It returns "" if the cluster is not paused.
-func (s Stored) PauseReason(annotation string) string {
+// JoinPauses joins the reasons from quorate pause and from the annotation. The reason is "" if the cluster is not paused.
+func (s Stored) JoinPauses(annotation string) (reason string, source condition.PauseSource) {
 	switch {
 	case s.Pause == nil:
-		return annotation
+		return annotation, condition.PausedByAnnotation
 	case annotation == "":
-		return s.Pause.String()
+		return s.Pause.String(), condition.PausedByOperator
 	}
-	return s.Pause.String() + "; quorate.dev/paused: " + annotation
+	return s.Pause.String() + "; quorate.dev/paused: " + annotation, condition.PausedByBoth
 }
 
 // Load reads the cluster's accepted settings, its restore log and its pause. Beside an error, it still returns what it could

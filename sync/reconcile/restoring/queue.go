@@ -66,8 +66,8 @@ func (r Restorer) checkStillWanted(ctx context.Context, cluster desired.Cluster,
 		return fmt.Errorf("check whether the cluster is paused: %w", err)
 	}
 
-	if why := current.PauseReason(cluster.Policy.Paused); why != "" {
-		return condition.Fail(condition.Of(condition.Paused, "why", why, "cluster", cluster.Name))
+	if why, source := current.JoinPauses(cluster.Policy.Paused); why != "" {
+		return condition.Fail(source.Advise(condition.Of(condition.Paused, "why", why, "cluster", cluster.Name), cluster.Name))
 	}
 	if len(current.Restores.Restores) != len(planned.Restores) {
 		return errors.New("nothing was changed: another restore has just started")

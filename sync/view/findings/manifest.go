@@ -24,7 +24,7 @@ func checkManifest(f Facts) []Finding {
 	if f.Cluster.Policy.Paused != "" {
 		found = append(found, warningFinding("",
 			"the cluster is paused: "+f.Cluster.Policy.Paused,
-			"when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
+			"when the reason is gone, "+f.Cluster.Policy.PausedBy.Remedy(f.Cluster.Name)))
 	}
 	for _, why := range f.PlanWarnings {
 		if why.IsSet() {

@@ -175,6 +175,11 @@ func (r Report) SummaryLine(paint Painter) string {
 	}
 	text := printable.Line(r.Cluster) + " is " + paint(color, string(verdict))
 
+	// The last line is often the only one that is read, and a cluster can work although no commit reaches it.
+	if verdict.IsGood() && (r.Status.NeedsPerson() || r.Status.Sync == status.Failed) {
+		text += ", but its sync is " + paint(Warning, string(r.Status.Sync))
+	}
+
 	if counts := r.countProblems(); len(counts) > 0 {
 		text += "; the checks found " + strings.Join(counts, ", ")
 	}

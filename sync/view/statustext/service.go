@@ -71,6 +71,10 @@ func DescribeService(s status.Service) string {
 		}
 		return unmanaged + "; " + name + " stopped at " + s.LastSeen.UTC().Format(time.RFC3339)
 	case status.ServiceNone:
+		if s.Removed {
+			return "no longer managed by " + name + ", because its manifests were removed; put them back, or hand it back to kops: " +
+				"https://github.com/quorate/quorate/blob/main/docs/how-to/adopt-a-cluster.md#going-back-to-kops"
+		}
 		return unmanaged + "; to apply commits and repair nodes, start quorate run, or read its log"
 	default:
 		return "it is not known whether a service is running"

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -35,5 +36,25 @@ f: only planned by the service on trial, which changes and repairs nothing
 	}
 	if d := cmp.Diff(want, got.String()); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
+	}
+}
+
+func TestARemovedClusterIsToldHowToHandItBack(t *testing.T) {
+	in := status.Input{Failure: condition.Of(condition.ManifestGone)}
+	in.Cluster.Name, in.Cluster.ConfigBase = "ha.example.com", "s3://state/ha.example.com"
+	s := status.Build(in)
+	s.Service = status.Service{State: status.ServiceRunning, Host: "quorate-0"}.AfterRemoval()
+
+	var out strings.Builder
+	if err := WriteCluster(&out, s, time.Now(), NoColor); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"no longer managed by the service on quorate-0, because its manifests were removed",
+		"next: put it back, or hand the cluster back: aws s3 rm s3://state/.quorate/ha.example.com/settings.json\n",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("want %q in\n%s", want, out.String())
+		}
 	}
 }

@@ -91,7 +91,7 @@ func (d *details) writeStates() {
 	d.writeConditions(s.Operation.Restore)
 
 	fmt.Fprintf(d, "Health:     %s%s\n", d.paint(printable.Line(string(s.Health.State))), qualifyHealth(s.Health, d.now))
-	if s.Health.Expected {
+	if s.Health.Expected && s.Health.Verdict() != health.VerdictDeleted {
 		d.writeNotes("", s.Health.Findings)
 	} else {
 		d.writeConditions(s.Health.Findings...)
@@ -122,7 +122,7 @@ func (d *details) writeConditions(conditions ...condition.Condition) {
 		explained := d.status.Explain(c)
 		d.writeLine(indent, explained.Reason)
 		d.writeLine(indent+indent, describeActor(explained, d.now))
-		if !c.PointsToCheck() && !d.said[explained.Remedy] {
+		if !d.said[explained.Remedy] {
 			d.writeLine(indent+indent+"next: ", explained.Remedy)
 			d.said[explained.Remedy] = true
 		}
@@ -143,13 +143,28 @@ func (d *details) writeGroups() {
 		return
 	}
 
+	// The surge comes last and only while there is one, so that the other columns keep their places.
+	hasSurge := d.status.HasSurge()
+	header := "\nGROUP\tWANTED\tUP-TO-DATE\tREADY"
+	if hasSurge {
+		header += "\tSURGE"
+	}
+
 	table := tabwriter.NewWriter(d, 0, 0, len(gap), ' ', 0)
-	fmt.Fprintln(table, "\nGROUP\tWANTED\tUP-TO-DATE\tREADY")
+	fmt.Fprintln(table, header)
 	for _, group := range d.status.Groups {
-		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n",
+		fmt.Fprintf(table, "%s\t%d\t%s\t%s",
 			printable.Line(group.Name), group.Wanted, status.FormatCount(group.UpToDate), status.FormatCount(group.Ready))
+		if hasSurge {
+			fmt.Fprintf(table, "\t%d", group.Surge)
+		}
+		fmt.Fprintln(table)
 	}
 	_ = table.Flush() // it writes to memory
+
+	if listedAt := d.status.ListedAt; !listedAt.IsZero() && d.status.Health.ObservedAt.Sub(listedAt) > time.Minute {
+		fmt.Fprintf(d, "AWS listed these instances %s ago.\n", printable.Duration(d.now.Sub(listedAt)))
+	}
 }
 
 // describeOperation returns the kind and state of the cluster's current work, such as "rollout, running", or "" if there is

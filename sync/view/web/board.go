@@ -31,6 +31,7 @@ type Board struct {
 	running  map[string]Run
 	statuses map[string]Cluster
 	pauses   map[string]*state.Pause
+	checks   map[string]Check
 	head     Head
 	rules    rules.Rules
 	paths    map[string]string // of the last valid manifest, by cluster
@@ -70,6 +71,7 @@ func NewBoard(dir string, log *slog.Logger) *Board {
 		running:  map[string]Run{},
 		statuses: map[string]Cluster{},
 		pauses:   map[string]*state.Pause{},
+		checks:   map[string]Check{},
 		paths:    map[string]string{},
 		rollouts: map[string][]rollouts.Record{},
 		backups:  map[string][]backups.Summary{},
@@ -206,6 +208,7 @@ func (b *Board) clusterLocked(name string) Cluster {
 	cluster.OutlookText = cluster.Outlook.Describe(b.now())
 
 	cluster.Pause = b.pauses[name]
+	cluster.Check = b.checks[name]
 	cluster.Rollouts = b.rollouts[name]
 	cluster.Backups = b.backups[name]
 	if run, isRunning := b.running[name]; isRunning {

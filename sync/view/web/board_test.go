@@ -582,7 +582,7 @@ func TestAClusterIsShownByZone(t *testing.T) {
 	if d := cmp.Diff(want, all[0].ControlPlane); d != "" {
 		t.Errorf("control plane (-want +got):\n%s", d)
 	}
-	if d := cmp.Diff([]status.Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, RolloutPosition: 3, Nodes: []status.Worker{{Instance: "i-1", State: "InService"}, {Instance: "i-2", State: "pending"}}}}, all[0].Workers); d != "" {
+	if d := cmp.Diff([]status.Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, RolloutPosition: 3, Nodes: []status.Worker{{Instance: "i-1", State: "InService", UpToDate: new(true)}, {Instance: "i-2", State: "pending", UpToDate: new(true)}}}}, all[0].Workers); d != "" {
 		t.Errorf("workers (-want +got):\n%s", d)
 	}
 }

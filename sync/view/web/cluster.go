@@ -26,6 +26,8 @@ type Cluster struct {
 	// Pause is set while an operator has paused the cluster. A pause by the annotation quorate.dev/paused does not set it, and
 	// appears only in Conditions.
 	Pause *state.Pause `json:"pause,omitempty"`
+	// Check is zero unless an operator has asked this process for one.
+	Check Check `json:"-"`
 	// Backups is set if the service is configured to test-restore the cluster's etcd backups.
 	Backups []backups.Summary `json:"backups,omitempty"`
 	// EstimatedEnd is the estimated time at which the rolling updates of all instance groups finish. It is zero unless a
@@ -99,6 +101,11 @@ func (c Cluster) FailedWorkers() map[string]bool {
 		}
 	}
 	return failed
+}
+
+// HasInvalidManifests reports whether the cluster waits for a commit that corrects an error in the manifests.
+func (c Cluster) HasInvalidManifests() bool {
+	return slices.ContainsFunc(c.Conditions, func(why condition.Condition) bool { return why.Is(condition.ManifestInvalid) })
 }
 
 // Tone returns the state that determines the cluster's color: its health if it is unexpectedly not healthy, and otherwise its

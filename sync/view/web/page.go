@@ -102,6 +102,8 @@ type clusterData struct {
 	Warning *Warning      `json:"warning,omitempty"`
 	// Warnings are all those of the repository.
 	Warnings []*Warning `json:"-"`
+	// Head has all errors in the manifests, of which a condition has room for only one.
+	Head Head `json:"-"`
 }
 
 // clusterPage returns the page with a cluster's current state, or false if the cluster is not managed. plans may be nil.
@@ -122,6 +124,7 @@ func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
 			Plans:    plans.listByCluster(cluster),
 			Warning:  head.Warning,
 			Warnings: head.Warnings(),
+			Head:     head,
 		},
 	}, true
 }

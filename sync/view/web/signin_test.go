@@ -30,7 +30,8 @@ func TestBearerTokenGrantsAccessByGroup(t *testing.T) {
 	var checkedBy string
 	handler := Handler(Config{
 		Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), Check: func(_, who string) { checkedBy = who },
-		Pause: func(context.Context, string, state.Request) error { return nil }, Resume: func(context.Context, string, state.Request) error { return nil },
+		Pause:  func(context.Context, string, state.Request) (*state.Pause, error) { return nil, nil },
+		Resume: func(context.Context, string, state.Request) (*state.Pause, error) { return nil, nil },
 		SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }, Viewers: []string{"staff"}, Operators: []string{"ops"}},
 	})
 	request := func(method, path string, claims map[string]any) int {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
@@ -29,6 +30,7 @@ var templateFuncs = template.FuncMap{
 	"outcome":         formatStepOutcome,
 	"margins":         formatMargins,
 	"missingVolumes":  describeMissingVolumes,
+	"upToDate":        describeUpToDate,
 	"count":           status.FormatCount,
 	"short":           printable.ShortHash,
 	"zoneLossColumns": zoneloss.Columns,
@@ -81,6 +83,23 @@ func formatMargins(margins []render.Margin) string {
 		return distinct[0]
 	}
 	return strings.Join(perEtcd, " · ")
+}
+
+// describeUpToDate says whether a worker matches the manifests.
+func describeUpToDate(worker status.Worker) string {
+	switch {
+	case worker.Held:
+		return "no, held"
+	case worker.Outdated:
+		return "to be replaced"
+	case worker.UpToDate == nil:
+		return "unknown"
+	case !*worker.UpToDate:
+		return "no"
+	case worker.Node == health.NodeMissing:
+		return "not joined"
+	}
+	return "yes"
 }
 
 // describeMissingVolumes says which etcd volumes a control-plane node lacks, as in "events and main are not attached". It returns ""

@@ -20,23 +20,37 @@ function updateTimes() {
   }
 }
 
-// patchNode makes the node old equal to fresh. It changes only what differs, so that the user's selection, open details and
-// scroll position are preserved.
+// patchNode makes the node old equal to fresh. It changes only what differs, so that the user's selection and scroll position
+// are preserved.
 function patchNode(old, fresh) {
   if (old.nodeName !== fresh.nodeName) return old.replaceWith(fresh);
   if (old.nodeType === Node.TEXT_NODE) {
     if (old.data !== fresh.data) old.data = fresh.data;
     return;
   }
-  for (const {name} of [...old.attributes]) if (name !== "open" && !fresh.hasAttribute(name)) old.removeAttribute(name);
+  for (const {name} of [...old.attributes]) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
   for (const {name, value} of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   const oldChildren = [...old.childNodes], newChildren = [...fresh.childNodes];
   oldChildren.forEach((child, i) => newChildren[i] ? patchNode(child, newChildren[i]) : child.remove());
   old.append(...newChildren.slice(oldChildren.length));
 }
 
+// indexDetails returns the <details> of a page by a key that survives an update, in which their counts and positions can change.
+function indexDetails(page) {
+  const byKey = new Map();
+  for (const details of page.querySelectorAll("main > section details")) {
+    let key = details.closest("section").id + " " + details.querySelector("summary").firstChild.textContent.replace(/\b\d+ /, "");
+    while (byKey.has(key)) key += "+";
+    byKey.set(key, details);
+  }
+  return byKey;
+}
+
 // patchPage updates the document from a fetched page. It matches sections by ID, because they can appear and disappear.
 function patchPage(page) {
+  const shown = indexDetails(document);
+  for (const [key, details] of indexDetails(page)) details.open = shown.get(key)?.open ?? details.open;
+
   const focus = document.activeElement, href = focus.href;
   const main = document.querySelector("main"), sections = [...page.querySelectorAll("main > section")];
   for (const old of [...main.children]) if (!sections.some(s => s.id === old.id)) old.remove();

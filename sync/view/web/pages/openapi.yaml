@@ -156,6 +156,7 @@ components:
             host: {type: string, description: The host or pod of the leader}
             source: {type: string, description: "The repository, ref and folder"}
             lastSeen: {type: string, format: date-time, description: When a stopped service last wrote its lease}
+            removed: {type: boolean, description: The cluster's manifests have left this service's repository}
         applied: {type: boolean, description: The manifests are fully applied and verified}
         conditions: {type: array, description: "Why it is not synced, the most important first", items: {$ref: "#/components/schemas/Condition"}}
         notices: {type: array, items: {$ref: "#/components/schemas/Condition"}}
@@ -197,6 +198,7 @@ components:
         lastChange:
           description: The commit that has last changed its manifests, if that is known
           allOf: [{$ref: "#/components/schemas/Commit"}]
+        instancesListedAt: {type: string, format: date-time, description: "When AWS listed the instances. The state of their nodes is as old as the health"}
         groups:
           type: array
           description: The instances of each InstanceGroup, also those of the control plane
@@ -207,7 +209,8 @@ components:
             properties:
               name: {type: string}
               wanted: {type: integer}
-              upToDate: {type: integer, description: Missing if there is no plan}
+              surge: {type: integer, description: Instances that a rollout has added to the wanted ones}
+              upToDate: {type: integer, description: "Those that match the manifests and have joined. Missing if no plan has compared them"}
               ready: {type: integer, description: Missing if the nodes could not be read}
         controlPlane: {type: array, items: {$ref: "#/components/schemas/Node"}}
         workers:
@@ -270,6 +273,8 @@ components:
         kubernetes: {type: string}
         launched: {type: string, format: date-time}
         state: {type: string, description: "The Auto Scaling lifecycle state, or Detached"}
+        upToDate: {type: boolean, description: Missing if no plan has compared it with the manifests}
+        node: {type: string, enum: [Ready, NotReady, Missing], description: "Left out for a bastion, or if the nodes could not be read"}
         outdated: {type: boolean}
     Rollout:
       type: object
