@@ -153,7 +153,14 @@ func (t *Tracker) FindHaltedCommit(s status.Status) string {
 		if record.Maintenance || record.State == Succeeded {
 			return ""
 		}
-		if record.State == Halted || !record.Started.IsZero() {
+		if record.State == Halted {
+			return record.Attributed().Commit
+		}
+
+		// This rollout was handed over before the failure showed. It may itself have only continued the one that is at fault.
+		if !record.Started.IsZero() {
+			record.State = Halted
+			record.attributeHalt(s.Operation.Halt, s.Stages)
 			return record.Attributed().Commit
 		}
 	}

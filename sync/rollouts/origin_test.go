@@ -70,6 +70,18 @@ func TestFindHaltedCommit(t *testing.T) {
 			want: "bad",
 		},
 		{
+			name: "a change of labels and then a pause arrived before the failure showed",
+			operation: status.Operation{
+				Halted: true,
+				Halt:   condition.Of(condition.RollHalted).WithSubject(group.Ref()).WithSince(began),
+			},
+			records: []Record{
+				{Commit: "pause", State: Continued, Created: before},
+				{Commit: "labels", State: Continued, Created: before, Started: before, Inherited: map[string]Origin{group.Name: {Commit: "bad"}}},
+			},
+			want: "bad",
+		},
+		{
 			name:      "maintenance has halted",
 			operation: halted,
 			records:   []Record{{Commit: "head", State: Halted, Created: before, Maintenance: true}},
