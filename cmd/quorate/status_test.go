@@ -165,7 +165,7 @@ func TestCheckWithServerWaitsThroughErrorsAndOutages(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	want := regexp.MustCompile(`^… .*502 Bad Gateway.*\n… lab is down\nCluster: (?s:.*)\nlab is healthy\n$`)
+	want := regexp.MustCompile(`^… .*502 Bad Gateway.*\n… lab is down\nCluster: (?s:.*)\nlab is healthy, but its sync is Blocked\n$`)
 	if !want.MatchString(out.String()) {
 		t.Errorf("want %s in\n%s", want, out.String())
 	}

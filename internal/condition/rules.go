@@ -52,7 +52,7 @@ var (
 	EarlierUnhealthy = CodeOtherClusterUnhealthy.define("EarlierUnhealthy", message{
 		actor:       Operator,
 		text:        "{order}{cluster} is not healthy with the change{why}",
-		remedy:      "repair {cluster}, or revert the change",
+		remedy:      "repair {cluster}, or commit a fix",
 		explanation: "The change waits, because a cluster in an earlier environment has been unhealthy since it got the change.",
 	})
 
@@ -66,7 +66,7 @@ var (
 	NeighbourUnhealthy = CodeOtherClusterUnhealthy.define("NeighbourUnhealthy", message{
 		actor:       Operator,
 		text:        "{cluster} {how}{why}; until it recovers, no other cluster of {environment} gets the change",
-		remedy:      "repair {cluster}, or revert the change",
+		remedy:      "repair {cluster}, or commit a fix",
 		explanation: "A change that makes one cluster unhealthy is not applied to the other clusters of the environment.",
 	})
 )
