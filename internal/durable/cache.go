@@ -3,19 +3,17 @@ package durable
 import (
 	"bytes"
 	"cmp"
-	"compress/flate"
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/sha512"
-	"encoding/hex"
 	"encoding/json"
-	"fmt"
-	"io"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/gofrs/flock"
+	"github.com/google/renameio/v2"
+	"golang.org/x/sys/unix"
 )
 
 // A Cache holds results that can be computed again, as JSON, in memory and in a directory. It is safe for concurrent use, also
@@ -44,21 +42,30 @@ const (
 // Load decodes the cached result for key into value, and reports whether it found one. The key must be a valid file name.
 func (c *Cache) Load(key string, value any) bool {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	data, isInMemory := c.memory[key]
+	c.mu.Unlock()
 
-	data, found := c.memory[key]
-	if !found && c.Dir != "" {
-		data, _ = os.ReadFile(filepath.Join(c.Dir, key)) // a failed read fails to decode below, which is a cache miss
+	if c.Dir != "" {
+		file := filepath.Join(c.Dir, key)
+		_ = unix.Utimes(file, nil) // pruning goes by this time, and must keep what is in use
+		if !isInMemory {
+			data, _ = os.ReadFile(file) // a failed read fails to decode below, which is a cache miss
+		}
 	}
 	if err := json.Unmarshal(data, value); err != nil {
 		return false
 	}
 
-	c.storeInMemory(key, data)
+	// A result that was stored during the read is newer than the file's.
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.memory[key] == nil {
+		c.storeInMemory(key, data)
+	}
 	return true
 }
 
-// Store saves a result. If the directory gets too large, its oldest files are removed.
+// Store saves a result. If the directory gets too large, the files that have been unused for longest are removed.
 func (c *Cache) Store(key string, value any) {
 	data, err := json.Marshal(value)
 	if err != nil {
@@ -72,13 +79,36 @@ func (c *Cache) Store(key string, value any) {
 	if c.Dir == "" {
 		return
 	}
-	if err := WriteCache(c.Dir, filepath.Join(c.Dir, key), data); err != nil {
+
+	file := filepath.Join(c.Dir, key)
+	if stored, _ := os.ReadFile(file); bytes.Equal(stored, data) {
+		_ = unix.Utimes(file, nil)
+		return
+	}
+	if err := WriteCache(c.Dir, file, data); err != nil {
 		return
 	}
 
 	c.bytesUntilPrune -= max(int64(len(data)), blockBytes)
 	if c.bytesUntilPrune < 0 {
 		c.pruneDir()
+	}
+}
+
+// Lock waits until no other goroutine or process holds the lock of key, so that an expensive result is computed only once. It
+// locks nothing if the cache has no usable directory.
+func (c *Cache) Lock(key string) (unlock func()) {
+	if c.Dir == "" || os.MkdirAll(c.Dir, 0o700) != nil {
+		return func() {}
+	}
+
+	lock := flock.New(filepath.Join(c.Dir, key+".lock"))
+	if err := lock.Lock(); err != nil {
+		return func() {}
+	}
+	return func() {
+		_ = os.Remove(lock.Path()) // racy, but at worst two callers compute the result at once
+		_ = lock.Unlock()
 	}
 }
 
@@ -92,8 +122,8 @@ func (c *Cache) storeInMemory(key string, data []byte) {
 	c.memory[key] = data
 }
 
-// pruneDir removes the oldest files until a sixteenth of the size limit is free. The headroom avoids listing a full directory
-// on every write.
+// pruneDir removes the longest unused files until a sixteenth of the size limit is free. The headroom avoids listing a
+// full directory on every write.
 func (c *Cache) pruneDir() {
 	limit := cmp.Or(c.MaxBytes, maxDiskBytes)
 	headroom := limit / 16
@@ -102,7 +132,7 @@ func (c *Cache) pruneDir() {
 	entries, _ := os.ReadDir(c.Dir) // files that cannot be listed are kept
 	var files []os.FileInfo
 	for _, entry := range entries {
-		if info, err := entry.Info(); err == nil {
+		if info, err := entry.Info(); err == nil && !info.IsDir() {
 			files = append(files, info)
 		}
 	}
@@ -125,17 +155,22 @@ func WriteCache(root, file string, data []byte) error {
 		return err
 	}
 
-	temporary := file + TempSuffix
-	for _, name := range []string{file, temporary} {
-		if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
-			_ = os.RemoveAll(name) // if this fails, the write reports the error
-		}
+	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() {
+		_ = os.RemoveAll(file) // if this fails, the rename reports the error
 	}
 
-	if err := os.WriteFile(temporary, data, 0o600); err != nil {
+	pending, err := renameio.TempFile(filepath.Dir(file), file)
+	if err != nil {
 		return err
 	}
-	return os.Rename(temporary, file)
+	defer pending.Cleanup() //nolint:errcheck // the temporary file is gone after the rename
+
+	// CloseAtomicallyReplace would wait for the disk, hundreds of times in a first plan.
+	_, writeErr := pending.Write(data)
+	if err := errors.Join(writeErr, pending.Close()); err != nil {
+		return err
+	}
+	return os.Rename(pending.Name(), file)
 }
 
 // MakeCacheDir creates dir. Files below root that are in the way are removed; root itself never is.
@@ -151,77 +186,4 @@ func MakeCacheDir(root, dir string) error {
 		}
 	}
 	return os.MkdirAll(dir, 0o700)
-}
-
-// An EncryptedCache caches immutable data that may be confidential. Each entry is compressed, and encrypted with a secret derived
-// from its cache key. A key must therefore include something that only an authorized reader gets from AWS, such as an ETag. The
-// zero value caches nothing.
-type EncryptedCache struct {
-	Cache *Cache
-	// Scope separates the entries of readers with different permissions.
-	Scope string
-}
-
-// Load returns the data that was stored under the key. A corrupt entry is a cache miss.
-func (c EncryptedCache) Load(key string) (data []byte, found bool) {
-	if c.Cache == nil {
-		return nil, false
-	}
-	name, aead, err := c.deriveCipher(key)
-	if err != nil {
-		return nil, false
-	}
-
-	var sealed []byte
-	if !c.Cache.Load(name, &sealed) {
-		return nil, false
-	}
-
-	compressed, err := aead.Open(nil, nil, sealed, nil)
-	if err != nil {
-		return nil, false
-	}
-	data, err = io.ReadAll(flate.NewReader(bytes.NewReader(compressed)))
-	if err != nil {
-		return nil, false
-	}
-	return data, true
-}
-
-// Store saves data under the key.
-func (c EncryptedCache) Store(key string, data []byte) {
-	if c.Cache == nil {
-		return
-	}
-	name, aead, err := c.deriveCipher(key)
-	if err != nil {
-		return
-	}
-
-	sealed := aead.Seal(nil, nil, compress(data), nil)
-	c.Cache.Store(name, sealed)
-}
-
-// compress cannot fail: the level is valid, and a buffer accepts every write.
-func compress(data []byte) []byte {
-	var compressed bytes.Buffer
-	w, _ := flate.NewWriter(&compressed, flate.BestSpeed)
-	_, _ = w.Write(data)
-	_ = w.Close()
-	return compressed.Bytes()
-}
-
-// deriveCipher hashes the scope and the key. One half of the hash is the entry's file name, and the other half is its AES key.
-func (c EncryptedCache) deriveCipher(key string) (name string, aead cipher.AEAD, err error) {
-	sum := sha512.Sum512([]byte(c.Scope + "\x00" + key))
-
-	block, err := aes.NewCipher(sum[32:])
-	if err != nil {
-		return "", nil, fmt.Errorf("create an AES cipher: %w", err)
-	}
-	aead, err = cipher.NewGCMWithRandomNonce(block)
-	if err != nil {
-		return "", nil, fmt.Errorf("create a GCM cipher: %w", err)
-	}
-	return hex.EncodeToString(sum[:32]), aead, nil
 }

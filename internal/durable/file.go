@@ -12,25 +12,24 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/google/renameio/v2"
 )
 
-// TempSuffix is the suffix of a file that is being written. Such a file must not be read. If a crash leaves one behind, the
-// next write of the same file overwrites it.
-const TempSuffix = ".new"
-
-// WriteFile atomically replaces a file and syncs it to disk. After a crash the file has either its old content or all of data.
-// The file's mode is 0600. Its directory must exist, and the same file must not be written concurrently.
+// WriteFile atomically replaces a file and syncs it to disk. After a crash the file has either its old content or all of data, and
+// a temporary file whose name begins with a dot may be left beside it. The file's mode is 0600. Its directory must exist.
 func WriteFile(file string, data []byte) error {
-	temporary := file + TempSuffix
-	if err := writeSynced(temporary, data); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, file); err != nil {
+	dir := filepath.Dir(file)
+	if err := renameio.WriteFile(file, data, 0o600, renameio.WithTempDir(dir), renameio.WithStaticPermissions(0o600)); err != nil {
 		return err
 	}
 
 	// The rename survives a power failure only once the directory is on disk too.
-	return syncDir(filepath.Dir(file))
+	handle, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(handle.Sync(), handle.Close())
 }
 
 // Remove deletes a file. A missing file is not an error.
@@ -68,30 +67,4 @@ func ReadJSON(file string, value any) error {
 		return fmt.Errorf("%s is damaged; remove it: %w", file, err)
 	}
 	return nil
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return syncAndClose(dir)
-}
-
-func writeSynced(path string, data []byte) error {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-
-	if _, err := file.Write(data); err != nil {
-		return errors.Join(err, file.Close())
-	}
-	return syncAndClose(file)
-}
-
-func syncAndClose(file *os.File) error {
-	syncErr := file.Sync()
-	closeErr := file.Close()
-	return errors.Join(syncErr, closeErr)
 }

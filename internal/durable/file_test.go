@@ -2,9 +2,10 @@ package durable_test
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/internal/durable"
@@ -27,26 +28,10 @@ func TestWriteReplacesContentWithOwnerOnlyMode(t *testing.T) {
 	}
 }
 
-func TestLeftoverTempFileIsOverwritten(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "memory")
-	if err := os.WriteFile(file+durable.TempSuffix, []byte("a long half of something"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := durable.WriteFile(file, []byte("short")); err != nil {
-		t.Fatal(err)
-	}
-	checkContent(t, file, "short")
-	if _, err := os.Stat(file + durable.TempSuffix); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("Stat of the temporary file: error = %v, want ErrNotExist", err)
-	}
-}
-
 func TestFailedWriteKeepsOldContent(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "memory")
-	if err := durable.WriteFile(file, []byte("old")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(file+durable.TempSuffix, 0o700); err != nil { // a directory blocks the temporary file
+	// The name leaves no room for that of a temporary file.
+	file := filepath.Join(t.TempDir(), strings.Repeat("n", 255))
+	if err := os.WriteFile(file, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := durable.WriteFile(file, []byte("new")); err == nil {
@@ -56,6 +41,31 @@ func TestFailedWriteKeepsOldContent(t *testing.T) {
 		t.Error("WriteJSON succeeded for a function, want an error")
 	}
 	checkContent(t, file, "old")
+}
+
+func TestConcurrentWritersLeaveOneWholeFile(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "entry")
+
+	var writers sync.WaitGroup
+	for size := range 8 {
+		writers.Go(func() {
+			for range 50 {
+				if err := durable.WriteCache(dir, file, []byte(strings.Repeat("x", size)+"end")); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	writers.Wait()
+
+	if got, _ := os.ReadFile(file); strings.TrimLeft(string(got), "x") != "end" {
+		t.Errorf("the file has %q, want what one writer wrote", got)
+	}
+	if entries, _ := os.ReadDir(dir); len(entries) != 1 {
+		t.Errorf("the directory has %v, want no temporary file", entries)
+	}
 }
 
 func checkContent(t *testing.T, file, want string) {

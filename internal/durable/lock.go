@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"golang.org/x/sys/unix"
+	"github.com/gofrs/flock"
 )
 
 // ErrLocked means that another process holds the lock.
@@ -17,27 +17,14 @@ func Lock(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	handle, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
 
-	if err := tryLock(handle); err != nil {
-		_ = handle.Close()
+	lock := flock.New(dir, flock.SetFlag(os.O_RDONLY)) // a directory cannot be opened with the default, O_CREATE
+	locked, err := lock.TryLock()
+	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", dir, err)
 	}
-	return func() { _ = handle.Close() }, nil // closing releases the lock
-}
-
-// tryLock takes an exclusive lock on an open file, or returns [ErrLocked].
-func tryLock(file *os.File) error {
-	for {
-		err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			return ErrLocked
-		}
-		if !errors.Is(err, unix.EINTR) {
-			return err
-		}
+	if !locked {
+		return nil, fmt.Errorf("lock %s: %w", dir, ErrLocked)
 	}
+	return func() { _ = lock.Unlock() }, nil
 }

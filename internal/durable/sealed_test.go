@@ -6,7 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/gofrs/flock"
 
 	"github.com/quorate/quorate/internal/durable"
 )
@@ -56,5 +60,42 @@ func TestACacheStaysWithinItsLimit(t *testing.T) {
 		if total == 0 || total > limit {
 			t.Fatalf("the cache has %d bytes after %d entries, want more than 0 and at most the limit", total, i+1)
 		}
+	}
+}
+
+func TestAFullCacheKeepsWhatIsInUse(t *testing.T) {
+	dir := t.TempDir()
+	cache := &durable.Cache{Dir: dir, MaxBytes: 64 << 10}
+	for age, key := range []string{"unused", "loaded", "stored again"} {
+		cache.Store(key, "result")
+		if err := os.Chtimes(filepath.Join(dir, key), time.Time{}, time.Now().Add(-time.Duration(age+1)*time.Hour)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	cache.Load("loaded", new(string))
+	cache.Store("stored again", "result")
+	cache.Store("large", strings.Repeat("x", 50<<10))
+
+	for key, want := range map[string]bool{"unused": false, "loaded": true, "stored again": true, "large": true} {
+		if kept := (&durable.Cache{Dir: dir}).Load(key, new(string)); kept != want {
+			t.Errorf("the entry %q was kept: %t, want %t", key, kept, want)
+		}
+	}
+}
+
+func TestTheLockOfAKeyExcludesOtherProcesses(t *testing.T) {
+	dir := t.TempDir()
+	unlock := (&durable.Cache{Dir: dir}).Lock("key")
+
+	other := flock.New(filepath.Join(dir, "key.lock"))
+	defer other.Close()
+	if locked, err := other.TryLock(); locked || err != nil {
+		t.Errorf("TryLock() = %t, %v while the key is locked, want false", locked, err)
+	}
+
+	unlock()
+	if entries, _ := os.ReadDir(dir); len(entries) != 0 {
+		t.Errorf("the directory has %v, want no lock file", entries)
 	}
 }
