@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/agext/levenshtein"
 )
 
 // The kinds of kops's documents.
@@ -137,7 +139,7 @@ func IsTypo(a, b string) bool {
 	if longer > maxNameLength || longer-shorter > maxTypoEdits {
 		return false
 	}
-	return editDistance(a, b) <= maxTypoEdits
+	return levenshtein.Distance(a, b, nil) <= maxTypoEdits
 }
 
 // maxNameLength is the maximum length of a DNS name. It bounds the work of [IsTypo].

@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/agext/levenshtein"
 )
 
 // Corrections maps the position of each misspelt key to the key that was meant; see [Problem.Meant].
@@ -165,7 +167,7 @@ func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 		if lengthDiff := len(candidate) - len(name); lengthDiff > bestDistance || -lengthDiff > bestDistance {
 			continue
 		}
-		distance := editDistance(strings.ToLower(name), strings.ToLower(candidate))
+		distance := levenshtein.Distance(strings.ToLower(name), strings.ToLower(candidate), nil)
 		winsTie := distance == bestDistance && best != "" && candidate < best
 		if distance < bestDistance || winsTie {
 			best = candidate
@@ -181,25 +183,3 @@ func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 
 // isShorter reports whether a is shorter than b. It breaks ties alphabetically.
 func isShorter(a, b string) bool { return len(a) < len(b) || (len(a) == len(b) && a < b) }
-
-// editDistance returns the Levenshtein distance in bytes; field names are ASCII.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost = 1 + min(diagonal, row[j], row[j+1])
-			}
-			diagonal = row[j+1]
-			row[j+1] = cost
-		}
-	}
-	return row[len(b)]
-}

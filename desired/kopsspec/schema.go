@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/agext/levenshtein"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -235,7 +236,7 @@ func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 	}
 
 	// maxSurge resembles maxSize, but is more likely to be misplaced.
-	isSlip := meant != "" && editDistance(strings.ToLower(entry.key), strings.ToLower(meant)) <= 1
+	isSlip := meant != "" && levenshtein.Distance(strings.ToLower(entry.key), strings.ToLower(meant), nil) <= 1
 	if place := c.places[entry.value]; place != "" && !isSlip {
 		severity = Error
 		remedy = "it belongs " + place + ", so move it there"
