@@ -71,7 +71,9 @@ func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspe
 		if len(toProbe) == 0 && len(unknown) == 0 {
 			break
 		}
-		if runs == maxRuns {
+
+		// Each run takes most of a second, so none is started if the remaining ones cannot be enough.
+		if runs == maxRuns || session.fields.CountUnprobed(documents) > (maxRuns-runs)*maxFieldsPerRun {
 			return kopsspec.Schema{}, kopsspec.ErrTooManyFields
 		}
 

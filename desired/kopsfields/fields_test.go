@@ -133,6 +133,23 @@ func TestHostileKeysHaveBoundedCost(t *testing.T) {
 	}
 }
 
+func TestTooManyFieldsAreRefusedWithoutRunningKops(t *testing.T) {
+	binary, dir := findBinary(t), t.TempDir()
+	schemaOf := newSchemaFunc(t, binary, dir)
+	if _, err := schemaProblems(schemaOf, clusterHeader+"  networkID: vpc-1\n"); err != nil {
+		t.Fatal(err)
+	}
+
+	manifest := clusterHeader
+	for i := range maxRuns*maxFieldsPerRun + 1 {
+		manifest += fmt.Sprintf("  field%d: x\n", i)
+	}
+	binary.Path = filepath.Join(os.DevNull, "kops")
+	if _, err := schemaProblems(schemaOf, manifest); !errors.Is(err, kopsspec.ErrTooManyFields) {
+		t.Errorf("got %v, want ErrTooManyFields", err)
+	}
+}
+
 func TestABuildReportsEachMistakeOnceAndTheMisspeltFieldFirst(t *testing.T) {
 	files := []desired.File{{Name: "cluster.yaml", Data: []byte(clusterHeader + "  subnest: []\n  networkCIDR: 5\n")}}
 	_, problems := desired.BuildChecked("", files, newSchemaFunc(t, findBinary(t), ""), nil)

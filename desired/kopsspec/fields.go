@@ -98,6 +98,18 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 	}
 }
 
+// CountUnprobed returns how many fields of the documents are sure to need a probe. It leaves out those that [Fields.Missing]
+// only guesses, which may turn out to be the keys of a map, or to be inside a field that kops lacks.
+func (f Fields) CountUnprobed(documents []Source) int {
+	unprobed := map[string]bool{}
+	for current := range f.walk(documents) {
+		if f.typeOf(current.field) == "" && f.typeOf(current.field.parent()) != "" {
+			unprobed[current.field.String()] = true
+		}
+	}
+	return len(unprobed)
+}
+
 // walk yields the values of the documents, parents first.
 func (f Fields) walk(documents []Source) iter.Seq[fieldValue] {
 	return func(yield func(fieldValue) bool) {
