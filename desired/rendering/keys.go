@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -91,11 +93,11 @@ func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation
 
 	changed := map[string]string{}
 	for name, document := range rotation.Keysets {
-		parsed, ok := parseKeyset(document)
-		if !ok {
+		parsed, err := kopskeyset.Parse([]byte(document))
+		if err != nil || len(parsed.Spec.Keys) == 0 {
 			return nil, fmt.Errorf("the keyset %s cannot be read", name)
 		}
-		if verb == "create" && parsed.hasStagedKey() {
+		if verb == "create" && hasStagedKey(parsed) {
 			continue
 		}
 
@@ -134,46 +136,13 @@ func (j *job) runKeypairCommand(ctx context.Context, verb, name, document string
 	return proxy.writtenFiles()[keysetPath(name)], nil
 }
 
-// A keyset is kops's document of kind Keyset, in v1alpha2.
-type keyset struct {
-	APIVersion string `json:"apiVersion"`
-	Kind       string `json:"kind"`
-	Metadata   struct {
-		Name string `json:"name"`
-	} `json:"metadata"`
-	Spec struct {
-		Type      string    `json:"type"`
-		PrimaryID string    `json:"primaryId"`
-		Keys      []keypair `json:"keys"`
-	} `json:"spec"`
-}
-
-type keypair struct {
-	ID         string `json:"id"`
-	Distrusted string `json:"distrustTimestamp,omitempty"`
-	Public     []byte `json:"publicMaterial"`
-	Private    []byte `json:"privateMaterial,omitempty"`
-}
-
-// parseKeyset reports whether a document is a keyset with at least one key pair. It drops the parser's error, which may quote a key.
-func parseKeyset(document string) (keyset, bool) {
-	var parsed keyset
-	if err := yaml.Unmarshal([]byte(document), &parsed); err != nil {
-		return keyset{}, false
-	}
-	if len(parsed.Spec.Keys) == 0 {
-		return keyset{}, false
-	}
-	return parsed, true
-}
-
 // hasStagedKey reports whether a key pair has been added and not promoted. kops would add another one each time.
-func (k keyset) hasStagedKey() bool {
+func hasStagedKey(k kopskeyset.Keyset) bool {
 	if k.Spec.PrimaryID == "" {
 		return false
 	}
-	return slices.ContainsFunc(k.Spec.Keys, func(key keypair) bool {
-		canSign := key.Distrusted == "" && len(key.Private) > 0
+	return slices.ContainsFunc(k.Spec.Keys, func(key kopskeyset.Pair) bool {
+		canSign := key.Distrusted == "" && key.Private != ""
 		return canSign && isLaterID(key.ID, k.Spec.PrimaryID)
 	})
 }
@@ -195,19 +164,16 @@ func keysetPath(name string) string { return "pki/private/" + name + "/keyset.ya
 var placeholderKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 
 // formatKeyset returns a Keyset document as JSON, with placeholderKey as the private key of each key pair.
-func formatKeyset(name, primary string, keys []keypair) (string, error) {
+func formatKeyset(name, primary string, keys []kopskeyset.Pair) (string, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(placeholderKey)
 	if err != nil {
 		return "", fmt.Errorf("encode the placeholder key: %w", err)
 	}
 
-	document := keyset{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset"}
-	document.Metadata.Name = name
-	document.Spec.Type = "Keypair"
-	document.Spec.PrimaryID = primary
-	for _, key := range keys {
-		key.Private = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
-		document.Spec.Keys = append(document.Spec.Keys, key)
+	private := base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+	document := kopskeyset.New(name, primary, slices.Clone(keys))
+	for i := range document.Spec.Keys {
+		document.Spec.Keys[i].Private = private
 	}
 
 	text, err := json.Marshal(document)
@@ -249,7 +215,7 @@ func placeholderKeyset(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return formatKeyset(name, "1", []keypair{{ID: "1", Public: certificate}})
+	return formatKeyset(name, "1", []kopskeyset.Pair{{ID: "1", Public: base64.StdEncoding.EncodeToString(certificate)}})
 }
 
 // publicKeysets returns a Keyset document for each keyset whose certificates are in [Request.Store], by path. Keysets that the
@@ -266,8 +232,8 @@ func publicKeysets(store map[string]string) (map[string]string, error) {
 			continue
 		}
 
-		var published keyset
-		if err := yaml.Unmarshal([]byte(text), &published); err != nil {
+		published, err := kopskeyset.Parse([]byte(text))
+		if err != nil {
 			return nil, fmt.Errorf("read the certificates of %s: %w", name, err)
 		}
 		keysets[path], err = formatKeyset(name, published.Spec.PrimaryID, published.Spec.Keys)
@@ -319,13 +285,13 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 // parseBundle converts PEM certificates or public keys to key pairs. Only their order and the primary's ID affect kops's output,
 // so the IDs are consecutive and end at primary. Serial numbers cannot serve as IDs, because an imported certificate can have
 // another ID. It returns nil if primary is not a number.
-func parseBundle(bundle, primary string) ([]keypair, error) {
+func parseBundle(bundle, primary string) ([]kopskeyset.Pair, error) {
 	primaryID, isNumber := new(big.Int).SetString(primary, 10)
 	if !isNumber {
 		return nil, nil
 	}
 
-	var keys []keypair
+	var keys []kopskeyset.Pair
 	for block, rest := pem.Decode([]byte(bundle)); block != nil; block, rest = pem.Decode(rest) {
 		certificate, err := asCertificate(block)
 		if err != nil {
@@ -334,7 +300,7 @@ func parseBundle(bundle, primary string) ([]keypair, error) {
 
 		following := strings.Count(string(rest), "-----BEGIN")
 		id := new(big.Int).Sub(primaryID, big.NewInt(int64(following)))
-		keys = append(keys, keypair{ID: id.String(), Public: certificate})
+		keys = append(keys, kopskeyset.Pair{ID: id.String(), Public: base64.StdEncoding.EncodeToString(certificate)})
 	}
 	return keys, nil
 }

@@ -53,8 +53,8 @@ var importRules = map[string]importRule{
 	},
 	"desired/rendering": {
 		[]string{
-			"desired/channel", "desired/kopsspec", "desired/terraform", "internal/instancetype", "internal/kopsbin", "internal/netutil",
-			"internal/topology",
+			"desired/channel", "desired/kopsspec", "desired/terraform", "internal/durable", "internal/instancetype", "internal/kopsbin",
+			"internal/kopskeyset", "internal/netutil", "internal/topology",
 		},
 		"it runs kops on a request, and does not depend on Git or AWS",
 	},
@@ -418,8 +418,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/review/proposals": {
 		[]string{
-			"desired", "diff", "internal/condition", "internal/prices", "sync/access", "sync/reconcile", "sync/reconcile/identity",
-			"sync/reconcile/planning", "sync/rules", "sync/state",
+			"desired", "diff", "internal/condition", "internal/prices", "sync/access", "sync/git/manifests", "sync/reconcile",
+			"sync/reconcile/identity", "sync/reconcile/planning", "sync/rules", "sync/state",
 		},
 		"it plans with read-only access to AWS, and does not depend on the Git host",
 	},
@@ -583,9 +583,10 @@ var importRules = map[string]importRule{
 		"the backup reader and the etcd client share it to hash keys alike, without depending on each other",
 	},
 	"internal/kopskeys": {
-		[]string{"internal/kopsstore", "internal/topology"},
+		[]string{"internal/kopskeyset", "internal/kopsstore", "internal/topology"},
 		"it opens private keys, so it stays small and does not call AWS itself",
 	},
+	"internal/kopskeyset": {nil, "the renderer shares it with the reader of private keys, and must not depend on AWS"},
 	"internal/format": {
 		[]string{"internal/condition", "internal/printable"},
 		"it knows the version of what is stored, and not its meaning",

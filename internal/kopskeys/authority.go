@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
@@ -94,12 +95,12 @@ func readAuthority(ctx context.Context, s kopsstore.Store, folder, name string, 
 
 // parseAuthority parses a Keyset document, and checks that its primary key matches its primary certificate.
 func parseAuthority(data []byte, purpose Purpose) (Authority, error) {
-	keys, err := parseKeyset(data)
+	keys, err := kopskeyset.Parse(data)
 	if err != nil {
 		return Authority{}, err
 	}
 
-	trusted, primary, err := keys.trustedCertificates()
+	trusted, primary, err := trustedCertificates(keys)
 	if err != nil {
 		return Authority{}, err
 	}
@@ -107,7 +108,7 @@ func parseAuthority(data []byte, purpose Purpose) (Authority, error) {
 		return Authority{}, errors.New("it has no certificate under its primaryId")
 	}
 
-	signer, err := keys.primarySigner()
+	signer, err := primarySigner(keys)
 	if err != nil {
 		return Authority{}, err
 	}

@@ -14,50 +14,13 @@ import (
 	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
 
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
-// keyset is kops's document of kind Keyset, in v1alpha2.
-type keyset struct {
-	APIVersion string `yaml:"apiVersion"`
-	Kind       string `yaml:"kind"`
-	Metadata   struct {
-		Name string `yaml:"name"`
-	} `yaml:"metadata"`
-	Spec struct {
-		Type      string    `yaml:"type"`
-		PrimaryID string    `yaml:"primaryId"`
-		Keys      []keyPair `yaml:"keys"`
-	} `yaml:"spec"`
-}
-
-// keyPair is one entry of a keyset. Public and Private are base64-encoded PEM. An entry with a distrustTimestamp is no longer
-// trusted.
-type keyPair struct {
-	ID         string `yaml:"id"`
-	Distrusted string `yaml:"distrustTimestamp,omitempty"`
-	Public     string `yaml:"publicMaterial"`
-	Private    string `yaml:"privateMaterial,omitempty"`
-}
-
-// errNotKeyset stands in for the error of the parser, which may quote a private key.
-var errNotKeyset = errors.New("it is not a kops Keyset document")
-
-// parseKeyset parses a Keyset document. Its errors never quote the document, which may contain private keys.
-func parseKeyset(data []byte) (keyset, error) {
-	var k keyset
-	if err := yaml.Unmarshal(data, &k); err != nil {
-		return keyset{}, errNotKeyset
-	}
-	if k.Kind != "Keyset" {
-		return keyset{}, errNotKeyset
-	}
-	return k, nil
-}
-
 // StripPrivateKeys returns a Keyset document with its private keys removed.
 func StripPrivateKeys(document string) (string, error) {
-	k, err := parseKeyset([]byte(document))
+	k, err := kopskeyset.Parse([]byte(document))
 	if err != nil {
 		return "", err
 	}
@@ -81,7 +44,7 @@ func PublicPath(cluster, name, etag string) string {
 }
 
 // trustedCertificates returns the certificates that are not distrusted. primary is nil if the primary is not among them.
-func (k keyset) trustedCertificates() (all []*x509.Certificate, primary *x509.Certificate, err error) {
+func trustedCertificates(k kopskeyset.Keyset) (all []*x509.Certificate, primary *x509.Certificate, err error) {
 	for _, pair := range k.Spec.Keys {
 		if pair.Distrusted != "" || pair.Public == "" {
 			continue
@@ -105,7 +68,7 @@ func (k keyset) trustedCertificates() (all []*x509.Certificate, primary *x509.Ce
 }
 
 // primarySigner returns the primary private key. It accepts all PEM formats that kops or a user may have written.
-func (k keyset) primarySigner() (crypto.Signer, error) {
+func primarySigner(k kopskeyset.Keyset) (crypto.Signer, error) {
 	for _, pair := range k.Spec.Keys {
 		if pair.ID != k.Spec.PrimaryID || pair.Private == "" {
 			continue
