@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -25,97 +24,25 @@ var secretFolders = []string{"/pki/private/", "/secrets/", "/backups/"}
 // members and their etcd version.
 const EtcdClusterSpecSuffix = "/control/etcd-cluster-spec"
 
-// guardedStore wraps a store and refuses to read secrets. With a context from [WithSnapshot], it sends each request only once and
-// reuses the response.
+// A guardedStore refuses to read secrets.
 type guardedStore struct {
+	// Store answers the requests that are allowed.
 	Store
-	// url identifies the store among the cached responses. It ends with a slash.
-	url string
+	// unguarded has neither the guard nor a cache, so that a secret that is read from it is kept nowhere.
+	unguarded Store
+	url       string
+}
+
+// guard returns a store as the rest of Quorate may see it. url identifies it, and ends with a slash.
+func guard(s Store, url string) Store {
+	return guardedStore{Store: snapshotStore{Store: s, url: url}, unguarded: s, url: url}
 }
 
 func (g guardedStore) Read(ctx context.Context, key string) ([]byte, error) {
 	if holdsSecrets(key) {
-		return nil, fmt.Errorf("read %s: %w", g.objectURL(key), ErrSecret)
+		return nil, fmt.Errorf("read %s: %w", objectURL(g.unguarded, g.url, key), ErrSecret)
 	}
-	return requestOnce(ctx, "read "+g.url+key, func() ([]byte, error) { return g.readListed(ctx, key) })
-}
-
-func (g guardedStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
-	snap := snapshotOf(ctx)
-	if snap == nil {
-		return g.Store.Objects(ctx, prefix, after)
-	}
-
-	covering := snap.findOrAddListing(g.url, prefix, after)
-	objects, err := covering.load(ctx, g.Store)
-	if err != nil {
-		return nil, err
-	}
-
-	// The listing is shared, and may cover more keys than were asked for.
-	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !isInRange(o.Key, prefix, after) }), nil
-}
-
-func (g guardedStore) Stat(ctx context.Context, key string) (Object, error) {
-	return requestOnce(ctx, "stat "+g.url+key, func() (Object, error) { return g.Store.Stat(ctx, key) })
-}
-
-// readListed reads an object that the caller has checked is not a secret. It uses the cache only for the ETag that the
-// context's snapshot has listed, so it never returns an outdated version.
-func (g guardedStore) readListed(ctx context.Context, key string) ([]byte, error) {
-	snap := snapshotOf(ctx)
-	if snap == nil {
-		return g.Store.Read(ctx, key)
-	}
-	covering := snap.findListing(g.url, key, "")
-	if covering == nil {
-		return g.Store.Read(ctx, key)
-	}
-
-	// Each version of an object has its own cache entry: its URL and its ETag, separated by a NUL.
-	cacheKey := func(etag string) string { return g.url + key + "\x00" + etag }
-
-	// The listing only saves a download, so the object is read even if the listing has failed.
-	if objects, err := covering.load(ctx, g.Store); err == nil {
-		i := slices.IndexFunc(objects, func(o Object) bool { return o.Key == key })
-		if i < 0 {
-			return nil, fmt.Errorf("read %s: %w", g.objectURL(key), fs.ErrNotExist)
-		}
-		if data, found := snap.cache.Load(cacheKey(objects[i].Digest)); found {
-			return data, nil
-		}
-	}
-
-	// The object may have changed since it was listed, so it is cached under the ETag of the download.
-	data, etag, err := readWithETag(ctx, g.Store, key)
-	if err != nil {
-		return nil, err
-	}
-	if etag != "" {
-		snap.cache.Store(cacheKey(etag), data)
-	}
-	return data, nil
-}
-
-// readWithETag returns the content of an object and its ETag without quotes. The ETag is empty for a local store.
-func readWithETag(ctx context.Context, s Store, key string) (data []byte, etag string, err error) {
-	store, innerKey := resolveMount(s, key)
-	if b, isBucket := store.(bucket); isBucket {
-		data, etag, err = b.Get(ctx, innerKey)
-		return data, unquoteETag(etag), err
-	}
-
-	data, err = store.Read(ctx, innerKey)
-	return data, "", err
-}
-
-// objectURL returns the location of an object, for error messages.
-func (g guardedStore) objectURL(key string) string {
-	store, innerKey := resolveMount(g.Store, key)
-	if b, isBucket := store.(bucket); isBucket {
-		return b.objectURL(innerKey)
-	}
-	return g.url + key
+	return g.Store.Read(ctx, key)
 }
 
 // holdsSecrets reports whether a key names a private key, a secret or a part of an etcd backup.
@@ -138,7 +65,7 @@ func ReadPrivateKeyset(ctx context.Context, s Store, cluster, name string) ([]by
 // unguardedStore returns the store that a [guardedStore] wraps, which also reads secrets.
 func unguardedStore(s Store) Store {
 	if guarded, ok := s.(guardedStore); ok {
-		return guarded.Store
+		return guarded.unguarded
 	}
 	return s
 }

@@ -41,7 +41,7 @@ func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 	}
 
 	// The URL must differ from that of the plain folder, because cached responses are keyed by URL.
-	return guardedStore{Store: mounted, url: fmt.Sprintf("%s (with %v)/", url, m.CustomStores)}, nil
+	return guard(mounted, fmt.Sprintf("%s (with %v)/", url, m.CustomStores)), nil
 }
 
 // mountedStore is a store with other stores mounted at some of its top-level folders. List ignores the mounts.
@@ -62,6 +62,15 @@ func resolveMount(s Store, key string) (Store, string) {
 		return store, innerKey
 	}
 	return m.Store, key
+}
+
+// objectURL returns the location of an object, for error messages. url is that of s.
+func objectURL(s Store, url, key string) string {
+	store, innerKey := resolveMount(s, key)
+	if b, isBucket := store.(bucket); isBucket {
+		return b.objectURL(innerKey)
+	}
+	return url + key
 }
 
 func (m mountedStore) Read(ctx context.Context, key string) ([]byte, error) {

@@ -86,7 +86,7 @@ func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
 		dir := strings.TrimPrefix(url, "file://")
-		return guardedStore{Store: localStore{root: os.DirFS(dir)}, url: folderURL(url)}, nil
+		return guard(localStore{root: os.DirFS(dir)}, folderURL(url)), nil
 	}
 
 	name, prefix, _ := strings.Cut(rest, "/")
@@ -96,7 +96,7 @@ func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	}
 
 	store := bucket{client: client, name: name, prefix: strings.Trim(prefix, "/")}
-	return guardedStore{Store: store, url: folderURL(url)}, nil
+	return guard(store, folderURL(url)), nil
 }
 
 // ResolvePath returns the store and the key for the path of a state store file. A relative path is in home, the cluster's folder.
