@@ -143,6 +143,7 @@ func addRateLimitFlag(cmd *cobra.Command) *float64 {
 	addGroupedFlags(cmd, groupAWSAccess, func(f *pflag.FlagSet) {
 		f.Float64Var(share, rateLimitFlag, 0.5,
 			"share of AWS's default request rates to use in each account and region, also read from $"+rateLimitVariable+"; 0 for no limit")
+		cli.AllowZero(f, rateLimitFlag)
 	})
 
 	cli.AddCheck(cmd, func() error {

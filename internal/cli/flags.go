@@ -125,10 +125,16 @@ func checkCommonFlags(c *cobra.Command) error {
 	return errors.Join(errs...)
 }
 
-// checkMinimum rejects a negative duration or number. It also rejects zero if the default is positive, unless the flag's usage
-// text explains zero, as in "…; 0 for no limit".
+const allowsZeroAnnotation = "allows-zero"
+
+// AllowZero lets a numeric flag with a positive default be set to 0. Its usage should say what that means.
+func AllowZero(flags *pflag.FlagSet, name string) {
+	cobra.CheckErr(flags.SetAnnotation(name, allowsZeroAnnotation, []string{"true"}))
+}
+
+// checkMinimum rejects a negative duration or number. It also rejects zero if the default is positive, except after [AllowZero].
 func checkMinimum(f *pflag.Flag) error {
-	allowsZero := strings.Contains(f.Usage, "; 0 ")
+	_, allowsZero := f.Annotations[allowsZeroAnnotation]
 	value := parseAmount(f, f.Value.String())
 	defaultValue := parseAmount(f, f.DefValue)
 
