@@ -135,7 +135,7 @@ func TestAHeadlineShowsWhereTwoLongValuesDiffer(t *testing.T) {
 	boundary := func(name string) string { return "{iam: {permissionsBoundary: '" + prefix + name + "'}}" }
 	plan := planOf(t, stored(boundary("old"), ""), stored(boundary("new"), ""))
 
-	const want = "change iam.permissionsBoundary from …old to …new"
+	const want = "change iam.permissionsBoundary from …ies/kubernetes/old to …ies/kubernetes/new"
 	if got := plan.Headline(); got != want {
 		t.Errorf("Headline() = %q, want %q", got, want)
 	}

@@ -256,7 +256,7 @@ func settingPhrases(settings []diff.Setting) []string {
 		case setting.Have == "":
 			list.add("set "+field, setting.Group, " to "+shortenValue(setting.Want))
 		default:
-			have, want := shortenBoth(setting.Have, setting.Want)
+			have, want := truncateValues(setting.Have, setting.Want, maxValueLength)
 			list.add("change "+field, setting.Group, " from "+have+" to "+want)
 		}
 	}
@@ -274,20 +274,6 @@ func trimSharedWords(have, want string) (shortHave, shortWant string) {
 }
 
 func shortenValue(value string) string { return printable.Shorten(value, maxValueLength) }
-
-// shortenBoth shortens two values so that they still differ. ARNs, for example, differ only near their end.
-func shortenBoth(have, want string) (shortHave, shortWant string) {
-	if shortenValue(have) != shortenValue(want) {
-		return shortenValue(have), shortenValue(want)
-	}
-
-	shared := 0
-	for shared < min(len(have), len(want)) && have[shared] == want[shared] {
-		shared++
-	}
-	wordStart := strings.LastIndexAny(have[:shared], "/:-, ") + 1
-	return shortenValue("…" + have[wordStart:]), shortenValue("…" + want[wordStart:])
-}
 
 // memberPhrases returns phrases for the plan's one-line description. They name the control-plane nodes that move to another zone,
 // and count the etcd volumes that are replaced within their zone.

@@ -179,7 +179,7 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 		{long + "--nodes=1:4:a", long + "--nodes=1:9:a", "…--flag=false, --nodes=1:4:a", "…--flag=false, --nodes=1:9:a"},
 		{long + "a", long + "a b", "…g=false, --flag=false, a", "…g=false, --flag=false, a b"},
 	} {
-		if have, want := truncateValues(c.have, c.want); have != c.shownHave || want != c.shownWant {
+		if have, want := truncateValues(c.have, c.want, maxTextValueLength); have != c.shownHave || want != c.shownWant {
 			t.Errorf("%q → %q is shown as %q → %q, want the part that differs", c.have, c.want, have, want)
 		}
 	}

@@ -194,7 +194,7 @@ func describeDriftedField(field diff.FieldChange) string {
 		return printable.Line(field.Path) + " differs from the manifests"
 	}
 
-	have, want := truncateValues(field.Have, field.Want)
+	have, want := truncateValues(field.Have, field.Want, maxTextValueLength)
 	if field.Path == diff.SurplusField {
 		return "has more instances than the manifests allow; a correction would remove " + have
 	}

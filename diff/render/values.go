@@ -23,7 +23,7 @@ func describeField(field diff.FieldChange, quote func(string) string) string {
 		return name + ": " + edit
 	}
 
-	have, want := truncateValues(field.Have, field.Want)
+	have, want := truncateValues(field.Have, field.Want, maxTextValueLength)
 	return name + ": " + quote(have) + " → " + quote(want)
 }
 
@@ -70,9 +70,9 @@ const maxItemLength = 150
 // maxTextValueLength is the length in characters at which a displayed value is truncated. The JSON output has the full value.
 const maxTextValueLength = 96
 
-// truncateValues formats the old and new value of a field for display. Long values are truncated so that the point where they
-// start to differ stays visible.
-func truncateValues(have, want string) (shortHave, shortWant string) {
+// truncateValues formats the old and new value of a field for display. Values beyond limit are truncated so that the point where
+// they start to differ stays visible.
+func truncateValues(have, want string, limit int) (shortHave, shortWant string) {
 	haveRunes := []rune(printable.Line(have))
 	wantRunes := []rune(printable.Line(want))
 	common := 0 // length of the common prefix
@@ -80,17 +80,17 @@ func truncateValues(have, want string) (shortHave, shortWant string) {
 		common++
 	}
 
-	const leadingContext = maxTextValueLength / 4
+	leadingContext := limit / 4
 	start := common - leadingContext
-	if max(len(haveRunes), len(wantRunes)) <= maxTextValueLength || common < maxTextValueLength/2 {
+	if max(len(haveRunes), len(wantRunes)) <= limit || common < limit/2 {
 		start = 0
 	}
-	return truncateFrom(haveRunes, start), truncateFrom(wantRunes, start)
+	return truncateFrom(haveRunes, start, limit), truncateFrom(wantRunes, start, limit)
 }
 
-// truncateFrom returns up to maxTextValueLength characters of value, starting at index from, with an ellipsis wherever text was
+// truncateFrom returns up to limit characters of value, starting at index from, with an ellipsis wherever text was
 // cut. It returns "(none)" for an empty value, and for a list that is null in JSON.
-func truncateFrom(value []rune, from int) string {
+func truncateFrom(value []rune, from, limit int) string {
 	if len(value) == 0 || string(value) == "null" {
 		return "(none)"
 	}
@@ -101,8 +101,8 @@ func truncateFrom(value []rune, from int) string {
 		before = "…"
 		value = value[from:]
 	}
-	if len(value) > maxTextValueLength {
-		value = value[:maxTextValueLength-1]
+	if len(value) > limit {
+		value = value[:limit-1]
 		after = "…"
 	}
 	return before + string(value) + after
