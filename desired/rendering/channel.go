@@ -67,14 +67,14 @@ func (r *Renderer) fetchChannel(ctx context.Context, url string) (string, error)
 		return known.text, nil
 	}
 
-	name := "channel-" + hashOf(r.config.Region, url)
+	entry := entryKey(anyCluster, "channel-"+hashOf(r.config.Region, url))
 	text, err := r.config.Channel(ctx, url)
 	if err != nil {
-		if found := r.cache.load(anyCluster, name, &text); !found {
+		if found := r.cache.Load(entry, &text); !found {
 			return "", err
 		}
 	} else {
-		r.cache.save(anyCluster, name, text)
+		r.cache.Store(entry, text)
 	}
 
 	r.mu.Lock()

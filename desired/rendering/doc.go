@@ -4,7 +4,7 @@
 // of the state store, byte for byte as kops would write them. [Renderer.Render] runs the unmodified kops binary twice in a
 // sandbox: `kops create -f` validates and normalizes the manifests (create.go), and `kops update cluster --target=terraform`
 // produces the output (update.go). kops sees neither AWS nor credentials: a proxy answers its calls from the request (proxy.go).
-// The output is cached, so an unchanged cluster starts no process, and can be handed to other replicas (cache.go).
+// The output is cached, so an unchanged cluster starts no process (cache.go).
 //
 // Keysets have their real certificates and a placeholder key. The secret encryptionconfig and the S3_* credentials are
 // placeholders too, and are replaced afterwards with the checksums of the files that contain them. With compressUserData and

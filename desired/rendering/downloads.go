@@ -194,9 +194,9 @@ const anyCluster = ""
 // loadOrDownloadChecksum returns the checksum at a URL from the cache, or downloads and caches it. Its errors leave it to the caller
 // to name the URL.
 func (r *Renderer) loadOrDownloadChecksum(ctx context.Context, url string) (string, error) {
-	name := "checksum-" + hashOf(r.config.Region, url)
+	entry := entryKey(anyCluster, "checksum-"+hashOf(r.config.Region, url))
 	var cached string
-	if r.cache.load(anyCluster, name, &cached) && checksumPattern.MatchString(cached) {
+	if r.cache.Load(entry, &cached) && checksumPattern.MatchString(cached) {
 		return cached, nil
 	}
 
@@ -212,7 +212,7 @@ func (r *Renderer) loadOrDownloadChecksum(ctx context.Context, url string) (stri
 	if !checksumPattern.MatchString(text) {
 		return "", errors.New("the response is not a checksum; check whether a proxy intercepts requests to that host")
 	}
-	r.cache.save(anyCluster, name, text)
+	r.cache.Store(entry, text)
 	return text, nil
 }
 

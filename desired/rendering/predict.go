@@ -14,23 +14,14 @@ const latestFactsEntry = "facts"
 // request from changing the prediction for the merged manifests.
 func factsEntry(manifests []string) string { return "facts-" + hashOf(manifests) }
 
-// saveFacts caches the request's facts for [job.predictRequest], and remembers which cache entries the job used, so that
-// [Renderer.Export] can hand them to other replicas.
+// saveFacts caches the request's facts for [job.predictRequest].
 func (j *job) saveFacts() {
 	facts := j.request
 	facts.Manifests = nil
 	facts.Environment = nil // may contain credentials
-	factsEntries := []string{latestFactsEntry, factsEntry(j.request.Manifests)}
-	for _, name := range factsEntries {
-		j.cache.save(j.documents.configBase, name, facts)
+	for _, name := range []string{latestFactsEntry, factsEntry(j.request.Manifests)} {
+		j.cache.Store(entryKey(j.documents.configBase, name), facts)
 	}
-
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if len(j.entriesByManifests) >= maxEntryLists {
-		clear(j.entriesByManifests)
-	}
-	j.entriesByManifests[hashOf(j.documents.configBase, j.request.Manifests)] = slices.Concat(j.entries, factsEntries)
 }
 
 // sketchFromPrediction renders the full request that is expected to follow a sketch, and returns the part of the result that a
@@ -92,7 +83,7 @@ func (n Network) covers(other Network) bool {
 // costs requests to AWS.
 func (j *job) loadFacts() (facts Request, known bool) {
 	for _, name := range []string{factsEntry(j.request.Manifests), latestFactsEntry} {
-		if j.cache.load(j.documents.configBase, name, &facts) {
+		if j.cache.Load(entryKey(j.documents.configBase, name), &facts) {
 			return facts, true
 		}
 	}

@@ -84,7 +84,6 @@ func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelI
 // selfContainedFields that are not known yet.
 func (j *job) findGroupProblems(ctx context.Context, known []Problem, channelImages string) ([]Problem, error) {
 	minimal := *j
-	minimal.entries = nil
 	minimal.request.Network = Network{}
 	minimal.documents = j.minimalDocuments(known)
 

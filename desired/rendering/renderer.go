@@ -11,6 +11,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/desired/channel"
+	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsbin"
 )
 
@@ -32,27 +33,22 @@ type Config struct {
 // concurrent use.
 type Renderer struct {
 	config Config
-	cache  *cache
+	cache  *durable.Cache
 
-	mu                 sync.Mutex
-	recent             map[string]recentResult // by a hash of the kops binary, the request and the channel
-	checksums          map[string]string       // by URL
-	channels           map[string]fetchedChannel
-	entriesByManifests map[string][]string // names of the cache entries last used, by a hash of configBase and manifests
+	mu        sync.Mutex
+	recent    map[string]recentResult // by a hash of the kops binary, the request and the channel
+	checksums map[string]string       // by URL
+	channels  map[string]fetchedChannel
 }
-
-// maxEntryLists limits the size of Renderer.entriesByManifests. Each list has a few hundred bytes.
-const maxEntryLists = 4096
 
 // New returns a Renderer. It does no I/O.
 func New(config Config) *Renderer {
 	return &Renderer{
-		config:             config,
-		cache:              &cache{dir: config.Cache},
-		recent:             map[string]recentResult{},
-		checksums:          map[string]string{},
-		channels:           map[string]fetchedChannel{},
-		entriesByManifests: map[string][]string{},
+		config:    config,
+		cache:     &durable.Cache{Dir: config.Cache, MaxBytes: maxCacheBytes},
+		recent:    map[string]recentResult{},
+		checksums: map[string]string{},
+		channels:  map[string]fetchedChannel{},
 	}
 }
 
@@ -62,7 +58,6 @@ type job struct {
 	kops      kopsbin.Binary
 	request   Request
 	documents documents
-	entries   []string // names of the cache entries that the job has used
 }
 
 func (r *Renderer) newJob(ctx context.Context, version string, request Request) (*job, error) {
@@ -117,7 +112,6 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 		}
 		j.saveRecent(key, recent)
 	}
-	j.entries = recent.entries
 
 	result := recent.result
 	result.Pins = j.resolvePins(ctx, slices.Collect(maps.Keys(recent.downloads.Digests)))
@@ -160,7 +154,7 @@ func (j *job) renderWithKops(ctx context.Context, channelImages string) (recentR
 	if err != nil {
 		return recentResult{}, err
 	}
-	return recentResult{result: result, downloads: output.Downloads, entries: j.entries}, nil
+	return recentResult{result: result, downloads: output.Downloads}, nil
 }
 
 // newRefusal returns the result for manifests that kops has rejected.
@@ -179,11 +173,10 @@ func NewerVersion(a, b string) string {
 	return a
 }
 
-// recentResult is a result in the memory cache, with the downloads and cache entries that it depends on.
+// recentResult is a result in the memory cache, with the downloads that it depends on.
 type recentResult struct {
 	result    Result
 	downloads downloads
-	entries   []string
 	expires   time.Time // set if kops rejected the manifests, because the cause may be temporary
 }
 

@@ -111,23 +111,6 @@ func TestAChangeCostsOneRunOfKops(t *testing.T) {
 	}
 }
 
-// A pull request can name a state store that its author controls.
-func TestAnExportCannotBeImportedForAnotherCluster(t *testing.T) {
-	const configBase = "s3://state.example.com/ha.example.com"
-	r := rendertest.New(t)
-	render(t, r, exampleRequest())
-	archive, err := r.Export(configBase, exampleRequest().Manifests)
-	if err != nil {
-		t.Fatal(err)
-	}
-	other := newRenderer(t, t.TempDir(), fakeChecksum)
-	for _, base := range []string{"s3://attacker/ha.example.com", configBase} {
-		if err := other.Import(base, archive); err != nil || other.IsCached(configBase, exampleRequest().Manifests) != (base == configBase) {
-			t.Errorf("after an import for %s: IsCached = %t, error %v; want it cached only for its own configBase", base, other.IsCached(configBase, exampleRequest().Manifests), err)
-		}
-	}
-}
-
 func TestCredentialsReachInstancesButNeitherKopsNorTheCache(t *testing.T) {
 	const secret = "hunter2"
 	cache, request := t.TempDir(), exampleRequest()

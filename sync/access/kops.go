@@ -25,7 +25,6 @@ import (
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
-	"github.com/quorate/quorate/sync/reconcile/records"
 )
 
 // kopsVariables are the environment variables that kops copies into the boot configuration of instances.
@@ -93,9 +92,8 @@ func rendererConfig() (rendering.Config, error) {
 // A clusterKops is the [Kops] of one cluster, with what makes it faster.
 type clusterKops struct {
 	Kops
-	// prefetch is nil if the [Environment] replaces Kops. cache is also nil if it replaces the renderer.
+	// prefetch is nil if the [Environment] replaces Kops.
 	prefetch func(context.Context, desired.Cluster)
-	cache    records.RenderCache
 }
 
 // newKops returns what renders the cluster with kops, using the contents of its state store.
@@ -104,15 +102,9 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (cluste
 		return clusterKops{Kops: replaced}, nil
 	}
 
-	renderer := p.cfg.Environment.Renderer
-	var cache records.RenderCache
-	if renderer == nil {
-		installed, err := p.InstalledKopsRenderer()
-		if err != nil {
-			return clusterKops{}, err
-		}
-		renderer = installed
-		cache = installed
+	renderer, err := p.Renderer()
+	if err != nil {
+		return clusterKops{}, err
 	}
 
 	opened, err := p.clusterClients(ctx, cluster)
@@ -141,11 +133,7 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (cluste
 			return discovery.Observe(ctx, opened.reader, scope)
 		},
 	}
-	return clusterKops{
-		Kops:     builder,
-		prefetch: builder.Prefetch,
-		cache:    cache,
-	}, nil
+	return clusterKops{Kops: builder, prefetch: builder.Prefetch}, nil
 }
 
 // lookupAccount returns the ID and partition of the AWS account that the cluster's credentials belong to. The result is cached.

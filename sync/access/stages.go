@@ -38,7 +38,6 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 	planner := planning.Planner{
 		Kops:           kops.Kops,
 		Prefetch:       kops.prefetch,
-		RenderCache:    kops.cache,
 		Now:            p.cfg.Environment.Now,
 		Store:          p.ClusterStore,
 		Channel:        p.Channels(),

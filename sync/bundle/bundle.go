@@ -61,8 +61,7 @@ type Gap struct {
 	Code condition.Code `json:"code"`
 }
 
-// RecordNames returns the documents in .quorate/CLUSTER/ that a bundle includes. rendering.json is not among them, because it holds
-// the output of kops.
+// RecordNames returns the documents in .quorate/CLUSTER/ that a bundle includes.
 func RecordNames() []string {
 	return []string{
 		"backups.json",

@@ -234,10 +234,6 @@ func nextMinSizes(result Result) map[topology.Ref]int {
 
 // recordOutcome stores what later reconciles need to know of one that has ended. None of its failures fails the reconcile.
 func (r *Reconciler) recordOutcome(ctx context.Context, run reconcileRun, result Result) {
-	if result.Mode == input.ModeApply {
-		r.exportRendering(ctx, run)
-	}
-
 	if report := result.Planned.Drift; report != nil && result.Err == nil {
 		if err := run.recordDriftEnd(ctx, result); err != nil {
 			report.SaveError = err.Error()
@@ -246,25 +242,6 @@ func (r *Reconciler) recordOutcome(ctx context.Context, run reconcileRun, result
 
 	if err := run.endOverride(ctx, result); err != nil && ctx.Err() == nil {
 		r.cfg.Log.Warn("cannot record that the override of the rules has ended", "cluster", run.Cluster.Name, "error", err)
-	}
-}
-
-// exportRendering saves the cluster's cached kops output in the state store. It tries only once per revision, and logs a failure.
-func (r *Reconciler) exportRendering(ctx context.Context, run reconcileRun) {
-	cluster := run.Cluster
-	cache := run.planner.RenderCache
-	if cache == nil {
-		return
-	}
-
-	revision := cache.Revision(cluster.ConfigBase, cluster.Documents())
-	previous, _ := r.exported.Swap(cluster.ConfigBase, revision)
-	if revision == "" || revision == previous {
-		return
-	}
-
-	if err := run.planner.Store.ExportRendering(ctx, cluster, cache, revision); err != nil && ctx.Err() == nil {
-		r.cfg.Log.Warn("cannot save kops's output; another replica will run kops again", "cluster", cluster.Name, "error", err)
 	}
 }
 

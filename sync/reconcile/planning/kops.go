@@ -29,10 +29,6 @@ type Kops interface {
 
 // renderSketch renders the cluster's topology from its manifests alone.
 func (p Planner) renderSketch(ctx context.Context, cluster desired.Cluster) (desired.Cluster, error) {
-	if p.RenderCache != nil {
-		p.Store.ImportRendering(ctx, cluster, p.RenderCache)
-	}
-
 	sketched, err := p.Kops.Sketch(ctx, cluster)
 	if _, refused := errors.AsType[bootfiles.RefusalError](err); refused && cluster.Policy.Deletion {
 		return cluster, nil // a deletion need not wait for the manifests to be fixed

@@ -37,9 +37,7 @@ type Planner struct {
 	// Prefetch reads the state store objects that Kops will need, while AWS is still being observed. It may be nil.
 	Prefetch func(context.Context, desired.Cluster)
 	// Cache holds the objects of state stores by ETag. It may be zero.
-	Cache durable.EncryptedCache
-	// RenderCache is the local cache of kops's output. It is nil if the implementation of Kops has no cache.
-	RenderCache records.RenderCache
+	Cache       durable.EncryptedCache
 	StoredImage pinning.StoredImage
 
 	// Prices are used to estimate the cost of a plan. If the table is empty, there is no estimate.

@@ -1,6 +1,6 @@
 // Package records reads and writes what one reconcile of a cluster stores for the next.
 //
-// A [Store] gives access to the accepted settings, the restore log, the records of the latest rollout, and a copy of kops's output.
+// A [Store] gives access to the accepted settings, the restore log, and the records of the latest rollout.
 // Packages drift, identity and lease store their own records.
 package records
 
@@ -20,10 +20,9 @@ import (
 
 // The names of the documents in a cluster's folder.
 const (
-	settingsDocument  = identity.SettingsDocument
-	restoreDocument   = "restore.json"
-	rolloutDocument   = "rollout.json"
-	renderingDocument = "rendering.json"
+	settingsDocument = identity.SettingsDocument
+	restoreDocument  = "restore.json"
+	rolloutDocument  = "rollout.json"
 )
 
 // A Store opens the folder in which Quorate keeps the records of a cluster.

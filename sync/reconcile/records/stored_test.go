@@ -21,7 +21,6 @@ func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "identity.json", identity.Identity{})
 	formattest.Check(t, "launch-settings.json", topology.LaunchSettings{})
 	formattest.Check(t, "lease.json", lease.Record{})
-	formattest.Check(t, "rendering.json", storedRendering{})
 	formattest.Check(t, "restore.json", restore.Log{})
 	formattest.Check(t, "rollout.json", Rollout{})
 	formattest.Check(t, "settings.json", desired.Settings{})
