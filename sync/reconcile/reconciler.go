@@ -64,8 +64,6 @@ type Reconciler struct {
 	health *healthCache
 	etcd   *restoring.Watcher
 	halts  haltLog
-	// exported has the revision of kops's cached output that was last copied to the state store, by configBase.
-	exported sync.Map
 	// checked has the [planChecks] of each plan in progress, by configBase.
 	checked sync.Map
 }
@@ -124,8 +122,6 @@ func (run reconcileRun) confirmCommit(ctx context.Context) error {
 
 // Run is one reconcile: it plans, decides the mode, observes the cluster, assesses its health, runs the operations, and builds the
 // status. Without a plan, it still observes and repairs the cluster.
-//
-//nolint:funlen // the stages of a reconcile read from top to bottom
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	var requests awsapi.Requests
 	ctx = awsapi.WithRequests(ctx, &requests)
@@ -141,40 +137,13 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		ctx = awsapi.WithRequests(ctx, &awsapi.Requests{BeforeEach: run.recordUnplannedStart(ctx)})
 	}
 
-	var in apply.Input
-	var readErr error
-	if result.hasPlan() {
-		in = run.newInput(result)
-	} else {
-		run, in, readErr = r.prepareWithoutPlan(ctx, req, &result)
-	}
-
+	run, in, readErr := r.prepareOperations(ctx, run, req, &result)
 	result.Planned.Nodes = actual.Nodes{} // the result is kept for each cluster of a fleet
 
 	// If AWS cannot be read, the health stays what it last was.
 	facts := r.health.get(req.Cluster)
 	if readErr == nil {
-		in, facts = run.observe(ctx, in, facts)
-
-		// Even a repair could undo what a newer release has begun.
-		if reason := findNewerState(in); reason.IsSet() {
-			result.Err = condition.Fail(reason)
-			result.Blocker = reason
-			result.Mode = input.ModePlanOnly
-			in.Mode = input.ModePlanOnly
-		}
-
-		// An observation that was interrupted says nothing about the cluster.
-		if ctx.Err() == nil {
-			if assessed, ok := facts.assess(in, result, run.planner.CanProbeEtcd); ok {
-				facts = assessed
-				run.saveFailedJoins(ctx, in.Mode, facts)
-			}
-		}
-
-		result.nodes = in.Kubernetes.Nodes
-		result.damaged = listDamagedState(in)
-		result.Report = run.runOperations(ctx, in)
+		result, facts = run.operate(ctx, in, result, facts)
 		r.halts.record(r.cfg.Log, req.Cluster.Name, result.Report)
 		r.watchEtcd(ctx, run, req.Cluster, &result)
 	}
@@ -196,6 +165,42 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	return result
 }
 
+// prepareOperations returns the input of the operations. Without a plan, that and the returned run are for the last accepted
+// manifests. It fails only if AWS cannot be read.
+func (r *Reconciler) prepareOperations(
+	ctx context.Context, run reconcileRun, req Request, result *Result,
+) (reconcileRun, apply.Input, error) {
+	if !result.hasPlan() {
+		return r.prepareWithoutPlan(ctx, req, result)
+	}
+	return run, run.newInput(*result), nil
+}
+
+// operate observes the cluster, assesses its health, and runs the operations. It returns the result with their report, and the
+// facts that follow last.
+func (run reconcileRun) operate(ctx context.Context, in apply.Input, result Result, last healthFacts) (Result, healthFacts) {
+	in, facts := run.observe(ctx, in, last)
+
+	// Some state of a newer release shows only in the observation.
+	if reason := findNewerState(in); reason.IsSet() {
+		run.fail(&result, condition.Fail(reason))
+		in.Mode = result.Mode
+	}
+
+	// An observation that was interrupted says nothing about the cluster.
+	if ctx.Err() == nil {
+		if assessed, ok := facts.assess(in, result, run.planner.CanProbeEtcd); ok {
+			facts = assessed
+			run.saveFailedJoins(ctx, in.Mode, facts)
+		}
+	}
+
+	result.nodes = in.Kubernetes.Nodes
+	result.damaged = listDamagedState(in)
+	result.Report = run.runOperations(ctx, in)
+	return result, facts
+}
+
 // authorize sets the result's mode, and writes the records that must exist before anything is changed.
 func (run reconcileRun) authorize(ctx context.Context, result *Result) {
 	// The restore comes first, because a backup that fails its verification refuses the plan.
@@ -210,9 +215,14 @@ func (run reconcileRun) authorize(ctx context.Context, result *Result) {
 
 	// The plan must not run without its records.
 	if err := run.saveRecords(ctx, *result); err != nil {
-		result.Err = err
-		result.Mode, result.Blocker = decideMode(*result, run.mayWrite())
+		run.fail(result, err)
 	}
+}
+
+// fail records an error that arises after the mode was decided, and decides again, which can only allow less.
+func (run reconcileRun) fail(result *Result, err error) {
+	result.Err = err
+	result.Mode, result.Blocker = decideMode(*result, run.mayWrite())
 }
 
 // CleanUp resumes the launches that earlier reconciles have suspended, and removes their taints. It needs the lease.
