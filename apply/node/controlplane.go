@@ -71,7 +71,7 @@ func (c ControlPlane) Replace(ctx context.Context, status health.ControlPlane, a
 	}
 
 	old, _ := c.Input.OutdatedInstance(ref)
-	work := &replacer{ControlPlane: c, group: a.Group, update: a.Update}
+	work := &replacer{ControlPlane: c, purpose: forRollout, group: a.Group, update: a.Update}
 	err := work.run(ctx, status, old.ID, a.Blocker)
 	return work.result, err
 }
@@ -87,8 +87,9 @@ func (c ControlPlane) ReplaceBroken(
 ) (Result, error) {
 	work := &replacer{
 		ControlPlane: c,
+		purpose:      forRepair,
 		group:        group.Want,
-		broken:       &group,
+		broken:       group,
 		record:       record,
 		facts:        Replacement{GroupUpdated: true}, // a repair keeps the group's current launch template
 	}
@@ -117,6 +118,7 @@ func (c ControlPlane) Remove(
 ) (Result, error) {
 	work := &replacer{
 		ControlPlane: c,
+		purpose:      forNewVolumes,
 		group:        group,
 		remove:       remove,
 		facts:        Replacement{GroupUpdated: true}, // the group is changed only after its instance is gone

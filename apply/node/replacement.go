@@ -18,16 +18,29 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
+// A purpose is why a control-plane node is replaced.
+type purpose int
+
+const (
+	// forRollout replaces an outdated node.
+	forRollout purpose = iota
+	// forRepair replaces a broken node, which has nothing to return to.
+	forRepair
+	// forNewVolumes removes a node whose etcd members get new volumes.
+	forNewVolumes
+)
+
 // A replacer replaces the node of one group. It gathers the facts from which [Replacement.Next] chooses the next action,
 // such as a snapshot, a drain or the termination, and executes that.
 type replacer struct {
 	ControlPlane
-	group topology.AutoScalingGroup
-	// broken is set if the instance is terminated because it is broken. It is nil in a rollout.
-	broken *input.Group
+	purpose purpose
+	group   topology.AutoScalingGroup
 	// update changes the group in a rollout, and record precedes the termination in a repair.
 	update, record action.Decision
-	// remove is set if the node's etcd members get new volumes. It is called instead of terminating the instance.
+	// broken is the group as a repair has observed it.
+	broken input.Group
+	// remove takes the place of the termination in forNewVolumes.
 	remove func(context.Context, Removal) error
 
 	status  health.ControlPlane
@@ -106,8 +119,9 @@ func (r *replacer) runActions(ctx context.Context) error {
 		err := r.execute(disruption.WithPermits(ctx, r.permitAction), decision.Verb)
 
 		// A broken node has nothing to return to, and neither has one whose volumes are being taken away.
-		losesVolumes := r.remove != nil && decision.Verb == Terminate
-		canReturn := r.facts.Leaving && r.broken == nil && !losesVolumes
+		losesVolumes := r.purpose == forNewVolumes && decision.Verb == Terminate
+		mayBeMarked := r.facts.Leaving || decision.Verb == MarkLeaving
+		canReturn := mayBeMarked && r.purpose != forRepair && !losesVolumes
 		if refused := AsRefused(err); refused != nil && canReturn {
 			return WithFailedReturn(refused, r.returnToService(ctx, r.node))
 		}
@@ -119,7 +133,7 @@ func (r *replacer) runActions(ctx context.Context) error {
 
 // updateFacts updates r.facts from a status.
 func (r *replacer) updateFacts(status health.ControlPlane) {
-	if r.remove == nil {
+	if r.purpose != forNewVolumes {
 		r.deriveFacts(status)
 		return
 	}
@@ -139,14 +153,14 @@ func (r *replacer) deriveFacts(status health.ControlPlane) {
 	r.result.Verdict = &verdict
 	r.facts.GateOpen = verdict.Answer == quorum.Proceed
 	r.facts.GateReason = verdict.Reason
-	if r.broken != nil && !isStillBroken(r.node, *r.broken) {
+	if r.purpose == forRepair && !isStillBroken(r.node, r.broken) {
 		r.facts.GateOpen = false
 		r.facts.GateReason = condition.Of(condition.NoLongerBroken)
 	}
 
 	r.facts.OtherNodeFault = status.DescribeOtherFault(r.group.Ref())
 	r.facts.Unhealthy = r.isUnhealthy()
-	r.facts.Repair = r.broken != nil
+	r.facts.Repair = r.purpose == forRepair
 	r.facts.Downtime = status.IsOnlyNode(r.node)
 	r.facts.HostsLeader = len(r.node.LedEtcdClusters()) > 0
 	r.facts.LeaderCutOff = r.node.HostsUnreachableLeader() && r.node.IsNotReadyInKubernetes()
@@ -179,7 +193,7 @@ func (r *replacer) deriveFacts(status health.ControlPlane) {
 // isUnhealthy reports whether the node may be removed without waiting for the health of the rollout. An etcd member that does not
 // answer counts only if the manifests replace it. Otherwise one lost probe could get a working node terminated despite a halt.
 func (r *replacer) isUnhealthy() bool {
-	if r.remove != nil {
+	if r.purpose == forNewVolumes {
 		return r.node.FirstSymptom().IsSet()
 	}
 	return len(r.node.Faults) > 0
@@ -254,7 +268,7 @@ func (r *replacer) errorFor(reason condition.Condition) error {
 	}
 	verdict := r.result.Verdict
 	isRefusedByGate := verdict.Answer == quorum.Refuse && !r.facts.GateOpen && reason.IsSame(verdict.Reason)
-	if r.broken == nil && isRefusedByGate {
+	if r.purpose != forRepair && isRefusedByGate {
 		return condition.Fail(reason.Prefix("refused: "))
 	}
 
@@ -273,7 +287,7 @@ func (r *replacer) errorFor(reason condition.Condition) error {
 // progressPrefix returns a prefix such as "control plane 1/3: ", which counts the nodes that are up to date and ready. It is
 // empty outside a rollout.
 func (r *replacer) progressPrefix() string {
-	if r.broken != nil || r.remove != nil {
+	if r.purpose != forRollout {
 		return ""
 	}
 

@@ -15,7 +15,7 @@ import (
 )
 
 // execute performs one action of a node's replacement, such as a snapshot, a drain or the termination, and records its effect
-// in r.facts.
+// in r.facts once it has succeeded. r.result.Acted is set before a call, because one that fails may still have changed something.
 func (r *replacer) execute(ctx context.Context, verb Verb) error {
 	switch verb {
 	case TakeSnapshot:
@@ -31,15 +31,13 @@ func (r *replacer) execute(ctx context.Context, verb Verb) error {
 	case Drain:
 		return r.drainNode(ctx)
 	case TransferLeadership:
-		r.facts.TransferAttempted = true
-		return r.transferLeadership(ctx)
-	case CheckAgain:
-		// Draining takes minutes, in which another instance may have failed.
-		r.facts.CheckedAgain = true
-		if err := RequireLaunchable(ctx, r.Reader, r.Input.Bindings, r.group); err != nil {
+		if err := r.transferLeadership(ctx); err != nil {
 			return err
 		}
-		return r.checkAgain(ctx)
+		r.facts.TransferAttempted = true
+		return nil
+	case CheckAgain:
+		return r.checkAfterDrain(ctx)
 	case Terminate:
 		return r.terminateInstance(ctx)
 	case Release:
@@ -49,6 +47,19 @@ func (r *replacer) execute(ctx context.Context, verb Verb) error {
 	}
 }
 
+// checkAfterDrain repeats the checks that allowed the replacement. Draining takes minutes, in which another instance may have failed.
+func (r *replacer) checkAfterDrain(ctx context.Context) error {
+	if err := RequireLaunchable(ctx, r.Reader, r.Input.Bindings, r.group); err != nil {
+		return err
+	}
+	if err := r.checkAgain(ctx); err != nil {
+		return err
+	}
+
+	r.facts.CheckedAgain = true
+	return nil
+}
+
 // markLeaving tags the instance, so that no process takes a node in another zone out of service.
 func (r *replacer) markLeaving(ctx context.Context) error {
 	if err := r.Gate.CheckPause.Allow(ctx, r.disruptionPhase()); err != nil {
@@ -56,14 +67,16 @@ func (r *replacer) markLeaving(ctx context.Context) error {
 	}
 
 	r.result.Acted = true
+	now := r.Now()
+	mark := action.TagInstance{Instance: r.facts.ID, Key: topology.TagLeaving, Value: now.UTC().Format(time.RFC3339)}
+	if err := r.Do(ctx, mark); err != nil {
+		return err
+	}
+
 	r.facts.Leaving = true
 	r.facts.Stalled = false
-	r.node.Leaving = r.Now()
-	return r.Do(ctx, action.TagInstance{
-		Instance: r.facts.ID,
-		Key:      topology.TagLeaving,
-		Value:    r.Now().UTC().Format(time.RFC3339),
-	})
+	r.node.Leaving = now
+	return nil
 }
 
 // release returns the node to service, and returns a wait that says why.
@@ -87,11 +100,15 @@ func (r *replacer) updateGroup(ctx context.Context) error {
 	}
 
 	r.result.Acted = true
-	r.facts.GroupUpdated = true
 	if err := r.Do(disruption.WithPermits(ctx, r.permitWithFreshStatus), r.update.Actions...); err != nil {
 		return err
 	}
-	return r.update.Err()
+	if err := r.update.Err(); err != nil {
+		return err
+	}
+
+	r.facts.GroupUpdated = true
+	return nil
 }
 
 // takeSnapshots starts a snapshot for each etcd cluster that has no recent or pending one, and prunes old snapshots.
@@ -105,10 +122,10 @@ func (r *replacer) takeSnapshots(ctx context.Context) error {
 		r.result.Acted = true
 		from, _ := r.status.FindSnapshotSource(backup.Etcd, r.node)
 		snapshot := action.Snapshot{Etcd: backup.Etcd, Member: from.Name, Volume: r.status.AWS.Volumes[from.Volume]}
-		backup.Pending = "just started"
 		if err := r.Do(ctx, snapshot, action.PruneSnapshots{Etcd: backup.Etcd, Snapshots: r.backups}); err != nil {
 			return err
 		}
+		backup.Pending = "just started"
 	}
 	return nil
 }
@@ -140,7 +157,7 @@ func (r *replacer) registerDuringDrain(ctx context.Context) error {
 // drainNode evicts the pods that can be evicted now. If the cluster is paused and the drain of a rollout is blocked or overdue,
 // it returns the node to service.
 func (r *replacer) drainNode(ctx context.Context) error {
-	if node := r.node.KubeNode; r.broken == nil && node.Name != "" && node.Draining.IsZero() {
+	if node := r.node.KubeNode; r.purpose != forRepair && node.Name != "" && node.Draining.IsZero() {
 		// The error is ignored: the node is already out of service, and its drain must finish even if the record cannot be
 		// stored. After such an error no further node is started.
 		_ = r.Rollout.RecordDrain(ctx, node.Instance)
@@ -157,7 +174,7 @@ func (r *replacer) drainNode(ctx context.Context) error {
 		r.facts.Node.RemainingPods = r.drainProgress.WaitCondition(r.facts.ID, r.facts.Zone)
 	}
 
-	isPausedRollout := r.Input.Paused.IsSet() && r.broken == nil
+	isPausedRollout := r.Input.Paused.IsSet() && r.purpose != forRepair
 	if !isPausedRollout || !r.drainProgress.IsStuck() {
 		return nil
 	}
@@ -181,7 +198,7 @@ func (r *replacer) terminateInstance(ctx context.Context) error {
 		return fmt.Errorf("record the repair: %w", err)
 	}
 
-	if r.remove != nil {
+	if r.purpose == forNewVolumes {
 		ctx := disruption.WithPermits(ctx, r.permitWithFreshStatus)
 		if err := r.remove(ctx, Removal{Down: r.facts.Down, Confirm: r.confirmGate}); err != nil {
 			return err
@@ -201,7 +218,7 @@ func (r *replacer) disruptionPhase() disruption.Phase {
 	switch {
 	case r.facts.Leaving:
 		return disruption.Finish
-	case r.broken != nil, r.Input.Paused.IsSet() && r.facts.Unhealthy: // the rollout takes the place of a repair here
+	case r.purpose == forRepair, r.Input.Paused.IsSet() && r.facts.Unhealthy: // the rollout takes the place of a repair here
 		return disruption.Repair
 	}
 	return disruption.Start
@@ -224,7 +241,7 @@ func (r *replacer) permitWithFreshStatus(ctx context.Context) (*disruption.Permi
 		}
 		status = fresh
 	}
-	if r.remove != nil {
+	if r.purpose == forNewVolumes {
 		r.status = status // observing a dead zone is slow, and more calls follow
 	}
 

@@ -57,7 +57,7 @@ func rolloutMutants() []mutant {
 			{"internal/awsapi/permit.go", "\tif class == Harmless {\n", "\tif MISSING || class == Harmless {\n"},
 		}},
 		{"a second look just before the termination", scenario("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/node/replacementactions.go", "\t\tr.facts.CheckedAgain = true\n", "\t\tr.facts.CheckedAgain = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
+			{"apply/node/replacementactions.go", "\tcase CheckAgain:\n", "\tcase CheckAgain:\n\t\tif MISSING {\n\t\t\tr.facts.CheckedAgain = true\n\t\t\treturn nil\n\t\t}\n"},
 		}},
 		{"the gate is asked", scenario("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
 			{"apply/node/replacement.go", "\tverdict := quorum.CheckRemoval(status, r.group.Ref())\n", "\tverdict := quorum.CheckRemoval(status, r.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
