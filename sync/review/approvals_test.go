@@ -178,7 +178,7 @@ func TestApprovalsStatusFollowsThePullRequest(t *testing.T) {
 		d.propose(7, "b", withRules(7, ""))
 		d.startService(t, func(cfg *Config) {
 			cfg.Shard = "eu"
-			cfg.PendingStatuses = d.pendingStatuses
+			stubsOf(cfg).pendingStatuses = d.pendingStatuses
 		})
 		expect("opened", "b", "pending: ")
 		d.review("ada", true)

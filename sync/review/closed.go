@@ -85,7 +85,7 @@ func (s *Service) listHeads(open map[int]host.PullRequest) map[string]bool {
 
 // failAbandonedStatuses sets pending statuses to error if their commit is not among the heads.
 func (s *Service) failAbandonedStatuses(ctx context.Context, heads map[string]bool) {
-	for _, status := range s.cfg.PendingStatuses() {
+	for _, status := range s.cfg.Statuses.Pending() {
 		why := s.abandonedReason(status.Context)
 		if heads[status.Commit] || !why.IsSet() {
 			continue

@@ -43,7 +43,7 @@ func TestAPlanThatIsNeverMadeDoesNotStayPending(t *testing.T) {
 		d.push("a", nil)
 		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")}, fork)
 		d.propose(8, "c", map[string]string{"two": clusterManifest("two.example.com")}, fork)
-		d.startService(t, func(c *Config) { c.PendingStatuses = d.pendingStatuses })
+		d.startService(t, func(c *Config) { stubsOf(c).pendingStatuses = d.pendingStatuses })
 		advance(time.Minute)
 		wantContains(t, "open", d.status("b", "quorate/plan"), "pending: ")
 		d.closePullRequest(7)

@@ -28,6 +28,50 @@ type Repository interface {
 	File(commit, path string) ([]byte, error)
 }
 
+// A Planner works out what a pull request would do to a cluster. Package proposals implements it.
+type Planner interface {
+	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
+	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
+	Plan(ctx context.Context, merge planning.Merge, trustedStore bool) (planning.Proposal, error)
+	// Compare returns the plan between the two commits of a merge, without reading the cluster from AWS. hasBase is false if kops
+	// cannot render a base.
+	Compare(ctx context.Context, merge planning.Merge) (_ diff.Plan, hasBase bool, _ error)
+	// CheckManaged returns an error for a cluster that exists outside the repository. described is true if the base branch has
+	// the cluster or allows adopting it.
+	CheckManaged(ctx context.Context, c desired.Cluster, described bool) error
+	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
+	Kops(ctx context.Context) manifests.Kops
+}
+
+// BranchState is what the service knows of the branch that it applies.
+type BranchState interface {
+	// Baseline returns what pull requests are compared with where the branch has something that is not authorised.
+	Baseline() authorization.Baseline
+	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
+	// cluster, only those are invalid.
+	Owner(cluster string) string
+	// ListClusters returns what the rules know of each cluster on the branch.
+	ListClusters() []rules.ClusterState
+}
+
+// Statuses delivers commit statuses.
+type Statuses interface {
+	commitstatus.Poster
+	// Pending returns the statuses that were posted as pending and have no final state yet.
+	Pending() []commitstatus.Status
+	// FailedMergeChecks returns, by commit, why one of its statuses could not be delivered.
+	FailedMergeChecks() map[string]error
+}
+
+// A Publisher shows the results of reviews outside the Git host.
+type Publisher interface {
+	// PublishPlan publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
+	// commit. Both are empty if there is no page that reviewers can open.
+	PublishPlan(p render.Page) (planURL, indexURL string)
+	// SetReviewHealth is told after a poll why pull requests cannot be reviewed. It gets the zero condition if they all can.
+	SetReviewHealth(ctx context.Context, problem condition.Condition)
+}
+
 // Config holds the dependencies and settings of a [Service].
 type Config struct {
 	// Shard, if set, names this service among several that share the repository. It is appended to the contexts of the commit
@@ -35,43 +79,18 @@ type Config struct {
 	Shard string
 
 	Host       host.Host
-	Poster     commitstatus.Poster
+	Statuses   Statuses
 	Repository Repository
 	// Path is the folder of the repository that holds the clusters. Empty means the whole repository.
 	Path string
 	// Branch is the branch that the service applies. Pull requests into other branches are ignored.
 	Branch string
 
-	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
-	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
-	Plan func(ctx context.Context, merge planning.Merge, trustedStore bool) (planning.Proposal, error)
-	// Compare returns the plan between the two commits of a merge, without reading the cluster from AWS. hasBase is false if kops
-	// cannot render a base.
-	Compare func(ctx context.Context, merge planning.Merge) (_ diff.Plan, hasBase bool, _ error)
-	// Baseline returns what pull requests are compared with where the branch has something that is not authorised.
-	Baseline func() authorization.Baseline
-	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
-	Kops func(ctx context.Context) manifests.Kops
-	// CheckManaged returns an error for a cluster that exists outside the repository. described is true if the base branch has
-	// the cluster or allows adopting it.
-	CheckManaged func(ctx context.Context, c desired.Cluster, described bool) error
-	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
-	// cluster, only those are invalid.
-	Owner func(cluster string) string
-	// ListClusters returns what the rules know of each cluster on the branch.
-	ListClusters func() []rules.ClusterState
-
-	// PublishPlan publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
-	// commit. Both are empty if there is no page that reviewers can open.
-	PublishPlan func(p render.Page) (planURL, indexURL string)
-	// PendingStatuses returns the commit statuses that were posted as pending and have no final state yet.
-	PendingStatuses func() []commitstatus.Status
-	// FailedStatuses returns, by commit, why Poster could not deliver one of its statuses.
-	FailedStatuses func() map[string]error
+	Planner     Planner
+	BranchState BranchState
+	Publisher   Publisher
 	// FindPipeline is nil unless the host is GitLab.
 	FindPipeline host.PipelineFinder
-	// OnHealth is told after a poll why pull requests cannot be reviewed. It gets the zero condition if they all can.
-	OnHealth func(ctx context.Context, problem condition.Condition)
 	// Shown records what reviewers could see when they approved.
 	Shown *ShownPlans
 	// Rollouts reports how far merged changes have been applied, for the comments on their pull requests.

@@ -21,12 +21,9 @@ import (
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/layout"
-	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -476,16 +473,14 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 	t.Helper()
 	shown := OpenShownPlans(statetest.Document(t, filepath.Join(d.stateDir, "shown-plans.json")))
 
+	stubs := newStubs()
+	stubs.Poster = d
+	stubs.plan = d.planCluster
 	cfg := Config{
 		Shown: shown,
-		Host:  d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
+		Host:  d, Repository: d, Branch: "main", Log: slog.New(slog.DiscardHandler),
+		Planner: stubs, BranchState: stubs, Statuses: stubs, Publisher: stubs,
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
-		PublishPlan:     func(render.Page) (string, string) { return "", "" },
-		PendingStatuses: func() []commitstatus.Status { return nil },
-		FailedStatuses:  func() map[string]error { return nil },
-		Baseline:        func() authorization.Baseline { return nil },
-		ListClusters:    func() []rules.ClusterState { return nil },
-		OnHealth:        func(context.Context, condition.Condition) {},
 	}
 	for _, set := range options {
 		set(&cfg)

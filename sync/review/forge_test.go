@@ -241,8 +241,8 @@ func (f *forge) restart() {
 
 	f.service = f.newService(f.t, func(c *Config) {
 		c.Host, c.Repository, c.MaxAge = f.api, pulls, 0
-		c.Baseline = func() authorization.Baseline { return f.check.Baseline() }
-		c.Compare = func(ctx context.Context, merge planning.Merge) (diff.Plan, bool, error) {
+		stubsOf(c).baseline = func() authorization.Baseline { return f.check.Baseline() }
+		stubsOf(c).compare = func(ctx context.Context, merge planning.Merge) (diff.Plan, bool, error) {
 			return planning.Planner{Kops: f.kops}.CompareCommits(ctx, merge)
 		}
 	})

@@ -93,7 +93,7 @@ func (g *fakeGitHub) connect(t *testing.T) func(*Config) {
 	}
 	return func(cfg *Config) {
 		cfg.Host = client
-		cfg.Poster = client
+		stubsOf(cfg).Poster = client
 		cfg.MaxAge = 0
 	}
 }

@@ -18,7 +18,7 @@ const (
 	maxFailureLength = 400
 )
 
-// reportHealth tells [Config.OnHealth] whether pull requests can be reviewed. listErr is why they could not be listed, or nil.
+// reportHealth tells the [Publisher] whether pull requests can be reviewed. listErr is why they could not be listed, or nil.
 func (s *Service) reportHealth(ctx context.Context, listErr error) {
 	if ctx.Err() != nil {
 		return
@@ -35,13 +35,13 @@ func (s *Service) reportHealth(ctx context.Context, listErr error) {
 	// After a restart nothing has failed yet, which must not be taken for a recovery.
 	problem := describeFailures(listErr, s.collectFailures())
 	if problem.IsSet() || s.hasCaughtUp {
-		s.cfg.OnHealth(ctx, problem)
+		s.cfg.Publisher.SetReviewHealth(ctx, problem)
 	}
 }
 
 // collectFailures returns, by number, why a pull request could not be reviewed or why the result has not reached the Git host.
 func (s *Service) collectFailures() map[int]error {
-	unposted := s.cfg.FailedStatuses()
+	unposted := s.cfg.Statuses.FailedMergeChecks()
 
 	failures := map[int]error{}
 	for number, pr := range s.open {

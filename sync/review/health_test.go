@@ -28,7 +28,7 @@ type healthLog struct {
 }
 
 func (l *healthLog) connect(c *Config) {
-	c.OnHealth = func(_ context.Context, problem condition.Condition) {
+	stubsOf(c).onHealth = func(_ context.Context, problem condition.Condition) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.events = append(l.events, l.incidents.Observe(status.OfReviews(problem), time.Now())...)
@@ -84,7 +84,7 @@ func (h *refusingHost) Role(_ context.Context, user string) (host.Role, error) {
 
 func (h *refusingHost) connect(c *Config) {
 	c.Host = h
-	c.FailedStatuses = func() map[string]error { return map[string]error{hash("b"): h.check("statuses")} }
+	stubsOf(c).failedStatuses = func() map[string]error { return map[string]error{hash("b"): h.check("statuses")} }
 	c.FindPipeline = func(_ context.Context, pr host.PullRequest) (commitstatus.Pipeline, error) {
 		return commitstatus.Pipeline{MergeRequest: pr.Number}, h.check("pipeline")
 	}
@@ -197,7 +197,7 @@ func TestAFailedPlanIsNotifiedOnlyIfTheServiceLacksAccess(t *testing.T) {
 				d.push("a", nil)
 				d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")})
 				d.startService(t, log.connect, func(c *Config) {
-					c.Plan = func(context.Context, planning.Merge, bool) (planning.Proposal, error) {
+					stubsOf(c).plan = func(context.Context, planning.Merge, bool) (planning.Proposal, error) {
 						return planning.Proposal{}, tc.err
 					}
 				})

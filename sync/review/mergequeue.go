@@ -65,7 +65,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 
 // groupNeedsReview reports whether the last review of a merge group may be out of date.
 func (s *Service) groupNeedsReview(ctx context.Context, group *mergeGroup) bool {
-	if group.planned == nil || group.planned.lastSeen != group.listed || !group.planned.impact.baseline.Equal(s.cfg.Baseline()) {
+	if group.planned == nil || group.planned.lastSeen != group.listed || !group.planned.impact.baseline.Equal(s.cfg.BranchState.Baseline()) {
 		return true
 	}
 	return s.planner.hasStalePlan(group.planned) || s.isOutdated(ctx, group.planned.verdict)

@@ -29,7 +29,7 @@ func (s *Service) Assess(ctx context.Context, base *desired.Cluster, merged desi
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
 
-	difference, hasBase, err := s.cfg.Compare(ctx, planning.Merge{Result: merged, Base: base})
+	difference, hasBase, err := s.cfg.Planner.Compare(ctx, planning.Merge{Result: merged, Base: base})
 	if bootfiles.IsUnrenderable(err) {
 		return authorization.Assessment{}, fmt.Errorf("%w: %w", authorization.ErrUnrenderable, err)
 	}
@@ -333,10 +333,7 @@ func (s *Service) readVersion(ctx context.Context, key, commit string) (authoriz
 		return authorization.Version{Rules: file.text}, err
 	}
 
-	var kops manifests.Kops
-	if s.cfg.Kops != nil {
-		kops.Expand = s.cfg.Kops(ctx).Expand
-	}
+	kops := manifests.Kops{Expand: s.cfg.Planner.Kops(ctx).Expand}
 	units, err := s.loader.readUnitsAt(commit, kops)
 	version, _ := authorization.FindCluster(units, key)
 	return version, err

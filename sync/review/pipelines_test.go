@@ -89,7 +89,7 @@ func TestANewPipelineGetsTheStatusesThatHoldBackTheMerge(t *testing.T) {
 		var deciding atomic.Int64
 		deciding.Store(1)
 		d.startService(t, func(c *Config) {
-			c.PendingStatuses = d.pendingStatuses
+			stubsOf(c).pendingStatuses = d.pendingStatuses
 			c.FindPipeline = func(_ context.Context, pr host.PullRequest) (commitstatus.Pipeline, error) {
 				return commitstatus.Pipeline{MergeRequest: pr.Number, ID: deciding.Load()}, nil
 			}

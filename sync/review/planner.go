@@ -108,7 +108,7 @@ func (cp *clusterPlanner) publishPlans(pr host.PullRequest, pull *pullState) (in
 		}
 
 		if plan.publishedHead != pr.Head {
-			plan.url, plan.indexURL = cp.cfg.PublishPlan(render.Page{
+			plan.url, plan.indexURL = cp.cfg.Publisher.PublishPlan(render.Page{
 				Cluster:        plan.name,
 				Head:           pr.Head,
 				Base:           pr.BaseCommit,
@@ -132,8 +132,8 @@ func (cp *clusterPlanner) publishPlans(pr host.PullRequest, pull *pullState) (in
 
 // planManaged plans a cluster. It returns an error instead if the cluster exists outside the repository.
 func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (planning.Proposal, error) {
-	if c.trustedStore && cp.cfg.CheckManaged != nil { // Plan rejects an untrusted store without reading it
-		if err := cp.cfg.CheckManaged(ctx, c.want, c.described); err != nil {
+	if c.trustedStore { // Plan rejects an untrusted store without reading it
+		if err := cp.cfg.Planner.CheckManaged(ctx, c.want, c.described); err != nil {
 			return planning.Proposal{}, err
 		}
 	}
@@ -141,7 +141,7 @@ func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (planning.P
 	if c.removed {
 		c.want.Policy.Deletion = true // a deletion plan lists the resources that still exist
 	}
-	return cp.cfg.Plan(ctx, planning.Merge{Result: c.want, Base: c.base, IsRepair: c.isRepair}, c.trustedStore)
+	return cp.cfg.Planner.Plan(ctx, planning.Merge{Result: c.want, Base: c.base, IsRepair: c.isRepair}, c.trustedStore)
 }
 
 // planFromError converts a planning error to a result. The commit status is a failure if the manifests name a cluster that the

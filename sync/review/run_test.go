@@ -18,8 +18,8 @@ func TestASlowPullRequestDelaysNoOther(t *testing.T) {
 		d.propose(7, "b", map[string]string{"slow": clusterManifest("slow.example.com")})
 		finish := make(chan struct{})
 		s := d.startService(t, func(c *Config) {
-			plan := c.Plan
-			c.Plan = func(ctx context.Context, merge planning.Merge, store bool) (planning.Proposal, error) {
+			plan := stubsOf(c).plan
+			stubsOf(c).plan = func(ctx context.Context, merge planning.Merge, store bool) (planning.Proposal, error) {
 				if merge.Result.Name == "slow.example.com" {
 					select {
 					case <-finish:

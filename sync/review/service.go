@@ -75,7 +75,7 @@ func New(cfg Config) *Service {
 	}
 
 	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
-	reader := &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
+	reader := &manifests.Reader{Owner: cfg.BranchState.Owner, Repository: cfg.Repository, Path: cfg.Path}
 	s.loader = &loader{cfg: cfg, manifests: reader, unlockDuringKops: s.unlockDuringKops}
 
 	order := &urgentFirst{isUrgent: func(item workItem) bool {
@@ -140,7 +140,7 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 // needsReview reports whether the last review of a pull request may be out of date. It asks the Git host only as a last resort.
 func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
 	pull := s.pulls[pr.Number]
-	if pull.hasMoved(pr) || !pull.impact.baseline.Equal(s.cfg.Baseline()) || pull.mayHaveUpdates(pr, s.cfg.ListClusters()) {
+	if pull.hasMoved(pr) || !pull.impact.baseline.Equal(s.cfg.BranchState.Baseline()) || pull.mayHaveUpdates(pr, s.cfg.BranchState.ListClusters()) {
 		return true
 	}
 	if !slices.Equal(pull.sharedWith, s.findPullsWithSameHead(pr)) {

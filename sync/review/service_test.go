@@ -63,7 +63,7 @@ func TestInvalidManifestFailsAndIsCommentedWithPositions(t *testing.T) {
 		d.propose(7, "b", map[string]string{"one": misspelt})
 		d.propose(8, "f", map[string]string{"one": misspelt}, func(pr *host.PullRequest) { pr.Fork = true })
 		s := d.startService(t, func(c *Config) {
-			c.Kops = func(context.Context) manifests.Kops { return manifests.Kops{Schema: schema} }
+			stubsOf(c).kops = func(context.Context) manifests.Kops { return manifests.Kops{Schema: schema} }
 		})
 		advance(time.Second)
 		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "failure: ")
@@ -304,7 +304,7 @@ func TestStatusesAndCommentLinkToPlanPages(t *testing.T) {
 		var mu sync.Mutex
 		pages := map[string]render.Page{}
 		d.startService(t, func(c *Config) {
-			c.PublishPlan = func(p render.Page) (one, all string) {
+			stubsOf(c).publishPlan = func(p render.Page) (one, all string) {
 				mu.Lock()
 				defer mu.Unlock()
 				all = "https://ops.example.com/plans/" + p.Head

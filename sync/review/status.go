@@ -184,7 +184,7 @@ func (s *Service) postMergeCheck(ctx context.Context, status commitstatus.Status
 	defer cancel()
 
 	status.MergeCheck = true
-	if err := s.cfg.Poster.Post(ctx, status); err != nil {
+	if err := s.cfg.Statuses.Post(ctx, status); err != nil {
 		s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
 	}
 }

@@ -36,7 +36,7 @@ func TestForkTemplatesAreExpandedOnlyAfterAPlanCommand(t *testing.T) {
 		d.propose(7, "b", map[string]string{"one": clusterManifest("NAME")}, func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" })
 		d.startService(t, func(cfg *Config) {
 			cfg.Repository = templatedRepository{d}
-			cfg.Kops = func(context.Context) manifests.Kops {
+			stubsOf(cfg).kops = func(context.Context) manifests.Kops {
 				return manifests.Kops{Expand: func(in templates.Input) ([]byte, []kopsspec.Problem, error) {
 					if expanded.Store(true); !installed.Load() {
 						return nil, nil, errors.New("kops is not installed")

@@ -67,7 +67,7 @@ func TestAnUnrelatedMergeCostsNoRequest(t *testing.T) {
 				counter := &countingHost{Host: lab.fakeEnv}
 				lab.startService(t, func(cfg *Config) {
 					cfg.Host = counter
-					cfg.Poster = counter
+					stubsOf(cfg).Poster = counter
 				})
 				lab.expect("b", statusUnapproved)
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -94,6 +95,11 @@ func (p *Planner) Compare(ctx context.Context, merge planning.Merge) (_ diff.Pla
 		return diff.Plan{}, false, err
 	}
 	return planner.CompareCommits(ctx, merge)
+}
+
+// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
+func (p *Planner) Kops(ctx context.Context) manifests.Kops {
+	return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: p.Access.KopsSchema(ctx)}
 }
 
 // liveFacts returns the last observed control-plane status of the merged cluster that has the name and region of a proposed
