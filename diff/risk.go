@@ -1,17 +1,13 @@
 package diff
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/internal/yamldoc"
 )
 
 // A Risk is one way in which a change can disrupt the users of a cluster. A change can have several, and none implies another.
@@ -342,91 +338,4 @@ var settingKinds = map[topology.Kind]bool{
 	topology.KindAlarm:             true,
 	topology.KindZoneAssociation:   true,
 	topology.KindStoreFile:         true,
-}
-
-// RecordRelaxedSettings records the groups whose rolling update settings are more permissive than those in approved, which are
-// from the last commit that Quorate accepted. Such a change does nothing in AWS, but it has the same risk as rolling the group,
-// because Quorate uses the new settings the next time that it replaces instances. Groups without approved settings are skipped:
-// they are new, or were never recorded.
-func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
-	record := func(group topology.InstanceGroup, maxSize int) {
-		earlier, recorded := approved[group.Ref()]
-		if recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
-			p.relaxedGroups = append(p.relaxedGroups, group)
-			p.AddNote(group.Ref(), "its rolling update settings become less strict, or its ready-within changes, "+
-				"which needs the same approvals as replacing its nodes")
-		}
-	}
-
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		record(group, group.Max)
-	}
-
-	// A pool without a limit is taken to have 100 nodes, so that each higher percentage amounts to more nodes.
-	const assumedPoolSize = 100
-	addon := karpenter.ReadAddon(want)
-	for _, ref := range topology.NodePoolsIn(rolling) {
-		pool := addon.Pool(ref.Name)
-		record(pool, cmp.Or(pool.Max, assumedPoolSize))
-	}
-}
-
-// HasRelaxedSettings reports whether the plan makes any group's rolling update settings more permissive than the approved ones.
-func (p Plan) HasRelaxedSettings() bool { return len(p.relaxedGroups) > 0 }
-
-// OnlyAdds reports whether change c leaves everything that exists untouched: it creates a resource, or adds tags, list items or
-// capacity. Overwriting a value does not count as adding. The exception is a state store file, which may be rewritten as long
-// as that replaces no nodes.
-func (p Plan) OnlyAdds(c Change) bool {
-	if p.RiskOf(c) > RiskInPlace { // it replaces instances, affects etcd quorum, or destroys something
-		return false
-	}
-	if c.Effect != InPlace {
-		return c.Effect == Create
-	}
-	return c.Ref.Kind == topology.KindStoreFile || lists.Every(c.Fields, FieldChange.onlyAdds)
-}
-
-// capacityFields are the numeric fields in which an increase only adds capacity.
-var capacityFields = []string{"min", "max", "sizeGiB", "iops", "throughput"}
-
-// onlyAdds reports whether the change sets a field that was unset, increases a capacity, or extends a JSON value.
-func (f FieldChange) onlyAdds() bool {
-	if f.Have == "" {
-		return !strings.HasPrefix(f.Path, "permissionsBoundary") // a boundary takes permissions away
-	}
-
-	if slices.Contains(capacityFields, f.Path) {
-		want, have, areNumbers := f.intValues()
-		return areNumbers && want > have
-	}
-
-	var want, have any
-	if err := json.Unmarshal([]byte(f.Want), &want); err != nil {
-		return false
-	}
-	if err := json.Unmarshal([]byte(f.Have), &have); err != nil {
-		return false
-	}
-	return containsJSON(want, have)
-}
-
-// containsJSON reports whether the decoded JSON value want has every field and every list item of have.
-func containsJSON(want, have any) bool {
-	switch have := have.(type) {
-	case nil:
-		return true
-	case []any:
-		items, _ := want.([]any)
-		return lists.Every(have, func(item any) bool { return yamldoc.Contains(items, item) })
-	case map[string]any:
-		fields, _ := want.(map[string]any)
-		for key, value := range have {
-			if !containsJSON(fields[key], value) {
-				return false
-			}
-		}
-		return true
-	}
-	return want == have
 }

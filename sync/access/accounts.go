@@ -5,22 +5,14 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/iam"
-
 	"github.com/quorate/quorate/actual/discovery"
-	"github.com/quorate/quorate/actual/history"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/reconcile/drift"
 )
 
 // Accounts opens and caches the AWS clients and the state stores of clusters. It is safe for concurrent use.
@@ -212,127 +204,4 @@ func (a *Accounts) Notes(ctx context.Context, cluster desired.Cluster) (kopsstor
 		return nil, err
 	}
 	return opened.notes.Notes(ctx, cluster.ConfigBase)
-}
-
-// Events returns a function that queries CloudTrail for who changed a resource of the cluster.
-func (a *Accounts) Events(ctx context.Context, cluster desired.Cluster) (drift.Events, error) {
-	opened, err := a.clusterClients(ctx, cluster)
-	if err != nil {
-		return nil, err
-	}
-
-	past := history.FromClients(opened.reader)
-	return func(ctx context.Context, id string, since time.Time) ([]drift.Event, error) {
-		changes, err := past.Changes(ctx, id, since)
-		if err != nil {
-			return nil, err
-		}
-
-		var events []drift.Event
-		for _, change := range changes {
-			events = append(events, drift.Event(change))
-		}
-		return events, nil
-	}, nil
-}
-
-// maxAWSCacheBytes is enough for 1,000 clusters with kops's default addons.
-const maxAWSCacheBytes = 256 << 20
-
-// newAWSCache returns the cache for state store objects and launch template versions. With a simulated AWS the cache is in memory
-// only, so that no other process reads its entries.
-func newAWSCache(env Environment) *durable.Cache {
-	if env.HTTP != nil {
-		return &durable.Cache{}
-	}
-
-	cache := newUserCache("aws")
-	cache.MaxBytes = maxAWSCacheBytes
-	return cache
-}
-
-// newUserCache returns a cache in the named folder of the user's cache directory. Without such a directory, the cache is in
-// memory.
-func newUserCache(name string) *durable.Cache {
-	dir, err := os.UserCacheDir()
-	if err != nil {
-		return &durable.Cache{}
-	}
-	return &durable.Cache{Dir: filepath.Join(dir, "quorate", name)}
-}
-
-// cacheOf returns the AWS cache scoped to the endpoint and the cluster's role, so that one role cannot see what only another may
-// read.
-func (a *Accounts) cacheOf(cluster string) durable.EncryptedCache {
-	endpoint := os.Getenv("AWS_ENDPOINT_URL")
-	role := a.awsOptions(cluster, "").RoleARN
-	return durable.EncryptedCache{Cache: a.immutable, Scope: endpoint + " " + role}
-}
-
-// cacheTTL is how long readThroughCache keeps a value. It is shorter than the rollout between two steps of a CA key rotation.
-const cacheTTL = 5 * time.Minute
-
-// A cacheEntry is the result of one read by readThroughCache.
-type cacheEntry struct {
-	value any
-	// denied is the access-denied error if the role may not read the value.
-	denied  error
-	expires time.Time
-}
-
-type cachedKeysKey struct{}
-
-// WithCachedKeys returns a context in which cached CA keys are used however old they are. It is meant for health probes. If a key
-// was replaced, the probe fails and the reconcile that follows reads the key again.
-func WithCachedKeys(ctx context.Context) context.Context {
-	return context.WithValue(ctx, cachedKeysKey{}, true)
-}
-
-// readThroughCache returns the cached value for key, and calls read if it is missing or expired. If ctx is from [WithCachedKeys],
-// as for health probes, entries never expire and a cached access-denied error is returned too. Otherwise a denied read is always
-// retried.
-func readThroughCache[T any](ctx context.Context, accounts *Accounts, key string, read func() (T, error)) (T, error) {
-	if found, ok := accounts.cache.Load(key); ok {
-		entry := found.(cacheEntry)
-		acceptsStale := ctx.Value(cachedKeysKey{}) != nil
-		isFresh := entry.denied == nil && time.Now().Before(entry.expires)
-		if acceptsStale || isFresh {
-			return entry.value.(T), entry.denied
-		}
-	}
-
-	value, err := read()
-	_, isDenied := awscall.DeniedAction(err)
-	if err == nil || isDenied {
-		accounts.cache.Store(key, cacheEntry{value: value, denied: err, expires: time.Now().Add(cacheTTL)})
-	}
-	return value, err
-}
-
-// ReadProfileRoles returns the ARNs of the roles in the existing instance profiles that a cluster's manifests name. It calls AWS only
-// if they name one.
-func (p *Provider) ReadProfileRoles(ctx context.Context, cluster desired.Cluster) (roles []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestCheckTimeout)
-	defer cancel()
-
-	for _, profile := range topology.Of[topology.InstanceProfile](cluster.Topology) {
-		if profile.Ownership != topology.Shared {
-			continue
-		}
-
-		opened, err := p.clusterClients(ctx, cluster)
-		if err != nil {
-			return nil, fmt.Errorf("connect to AWS: %w", err)
-		}
-
-		out, err := opened.reader.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &profile.Name})
-		if err != nil {
-			return nil, fmt.Errorf("read the instance profile %s: %w", profile.Name, err)
-		}
-
-		for _, role := range out.InstanceProfile.Roles {
-			roles = append(roles, aws.ToString(role.Arn))
-		}
-	}
-	return roles, nil
 }
