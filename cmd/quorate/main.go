@@ -1,7 +1,7 @@
 // Command quorate keeps highly available kops clusters on AWS in sync with a Git repository.
 //
 // This package has the flags, the output and the exit codes of the commands. Start with root.go, which lists them. Each is in a
-// file of its name. They share selection.go and manifests.go, which find the clusters, flags.go and output.go.
+// file of its name. They share selection.go, load.go and manifests.go, which find the clusters, flags.go and output.go.
 package main
 
 import (
