@@ -24,20 +24,21 @@ const (
 // Notes is a snapshot of a notes ref. Besides the notes of commits, the ref can contain ordinary files, which git preserves
 // but does not show. A Notes may be modified only inside a [Repo.WriteNotes] callback.
 type Notes struct {
-	store storer.EncodedObjectStorer
-	root  plumbing.Hash
+	store   storer.EncodedObjectStorer
+	root    plumbing.Hash
+	folders folderCache
 }
 
 // notesAt returns the notes at the commit base of a notes ref. They are empty if base is zero.
 func notesAt(store storer.EncodedObjectStorer, base plumbing.Hash) (*Notes, error) {
 	if base.IsZero() {
-		return &Notes{store: store}, nil
+		return &Notes{store: store, folders: folderCache{store: store}}, nil
 	}
 	c, err := object.GetCommit(store, base)
 	if err != nil {
 		return nil, fmt.Errorf("%w: notes %s: %w", ErrCorrupt, base, err)
 	}
-	return &Notes{store: store, root: c.TreeHash}, nil
+	return &Notes{store: store, root: c.TreeHash, folders: folderCache{store: store}}, nil
 }
 
 // Note returns the note of a commit, or "" if there is none.
@@ -51,7 +52,7 @@ func (n *Notes) Note(commit string) (string, error) {
 func (n *Notes) findNote(commit string) (notePath []string, text string, err error) {
 	tree := n.root
 	for {
-		entries, err := readTree(n.store, tree)
+		entries, err := n.folders.read(tree)
 		if err != nil {
 			return nil, "", err
 		}
@@ -159,7 +160,7 @@ func (n *Notes) Names(dir string) ([]string, error) {
 
 // Read returns a file of the notes ref. It returns fs.ErrNotExist if there is none, and fs.ErrInvalid above 4 MiB.
 func (n *Notes) Read(path string) ([]byte, error) {
-	file, err := findTreeEntry(n.store, n.root, path)
+	file, err := n.folders.findEntry(n.root, path)
 	if errors.Is(err, filetree.ErrPathMissing) {
 		return nil, fmt.Errorf("%s beside the notes: %w", path, fs.ErrNotExist)
 	}
