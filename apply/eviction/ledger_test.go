@@ -188,6 +188,7 @@ func TestCloseRecovered(t *testing.T) {
 
 	checkEntries(t, []entryCase{
 		{"recovered", movingWith(damage), complete, idle, entry{Ready: 2}},
+		{"not drained", entry{Ready: 2, Moved: 1}, complete, idle, entry{Ready: 2, Moved: 1}},
 		{"still validated", moving, complete, watched, moving},
 		{"still drained", moving, observe(2, ready(2, "draining", -60)), idle, moving},
 		{"damaged", moving, short, watched, movingWith(health.Eviction{Ready: 2, Since: minute(-2), Limit: limit})},

@@ -77,6 +77,10 @@ func TestReopenFailing(t *testing.T) {
 		{"an unrelated pod fails", drained(2, true), observe(2, kept(), failing(1, "old", -60)), ""},
 		{"both fail", drained(3, true), observe(3, kept(), failing(1, "old", -60), failing(1, "new", -1)), "shop/2"},
 		{"no successor was created", drained(3, true), observe(3, kept(), failing(1, "old", -60)), web},
+		{
+			"an unrelated pod fails, and a successor is not due yet", drained(3, true),
+			observe(3, kept(), failing(1, "old", -60), edited(kept(), func(p *kube.Pod) { p.Ready, p.Terminating = false, true })), "",
+		},
 		{"a pod is missing after the recovery", drained(2, false), observe(2, kept()), ""},
 		{"a successor relapses", drained(2, false), observe(2, kept(), failing(1, "new", -4)), "shop/1"},
 		{"a successor flaps", drained(2, false), observe(2, kept(), starting(1, "new", -4)), ""},

@@ -1,6 +1,7 @@
 package repair_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -145,5 +146,19 @@ func TestNextForControlPlane(t *testing.T) {
 			}
 			c.want.check(t, repair.NextForControlPlane(g))
 		})
+	}
+}
+
+func TestANodeInDoubtIsNotCalledUnhealthy(t *testing.T) {
+	g := newBrokenNode()
+	g.HealthChecks = checksWith(health.CheckFailed, health.CheckUnknown)
+	g.Marks.Unhealthy.Inconclusive = true
+
+	got := repair.NextForControlPlane(g).Reason
+	if !strings.Contains(got.String(), "may be unhealthy") {
+		t.Errorf("got the reason %q, want it to say that the node may be unhealthy", got)
+	}
+	if !got.Since.Equal(ago(limit)) {
+		t.Errorf("Since = %v, want when the node was first seen unhealthy", got.Since)
 	}
 }
