@@ -60,6 +60,12 @@ func TestEveryStoredDocumentIsChecked(t *testing.T) {
 		}
 	}
 
+	// Earlier releases have left this cache in state stores. If it were read, write access to it would decide what nodes boot.
+	if file := namedIn["rendering"]; file != "" {
+		t.Errorf("%s uses rendering.json; choose another name", file)
+	}
+	isChecked["rendering"] = true
+
 	lists, err := filepath.Glob(filepath.Join(root, "internal/format/testdata/keys/*.txt"))
 	if err != nil || len(lists) == 0 {
 		t.Fatalf("no lists of keys: %v", err)
