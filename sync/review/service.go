@@ -140,7 +140,8 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 // needsReview reports whether the last review of a pull request may be out of date. It asks the Git host only as a last resort.
 func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
 	pull := s.pulls[pr.Number]
-	if pull.hasMoved(pr) || !pull.impact.baseline.Equal(s.cfg.BranchState.Baseline()) || pull.mayHaveUpdates(pr, s.cfg.BranchState.ListClusters()) {
+	branch := s.cfg.BranchState
+	if pull.hasMoved(pr) || !pull.impact.baseline.Equal(branch.Baseline()) || pull.mayHaveUpdates(pr, branch.ListClusters()) {
 		return true
 	}
 	if !slices.Equal(pull.sharedWith, s.findPullsWithSameHead(pr)) {
