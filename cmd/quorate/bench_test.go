@@ -32,11 +32,11 @@ func BenchmarkOfflineCommands(b *testing.B) {
 	cache := b.TempDir()
 	runTimed(b, program, cache, exitOK, "validate", writeClusters(b, "first", 1, ""))
 
-	measure := func(name string, wantExit int, args ...string) {
+	measure := func(b *testing.B, name string, wantExit int, args ...string) {
 		b.Run(name, func(b *testing.B) {
 			var own, kops time.Duration
 			for b.Loop() {
-				if strings.HasPrefix(name, "validate-changed") {
+				if name == "validate-changed" {
 					check(b, os.RemoveAll(filepath.Join(cache, "quorate", "kops")))
 				}
 				inProgram, inKops := runTimed(b, program, cache, wantExit, args...)
@@ -48,25 +48,30 @@ func BenchmarkOfflineCommands(b *testing.B) {
 	}
 
 	for _, count := range []int{3, 30} {
-		dir := writeClusters(b, "cluster", count, "")
-		measure(fmt.Sprint("validate-changed/clusters=", count), exitOK, "validate", dir)
-		measure(fmt.Sprint("validate-unchanged/clusters=", count), exitOK, "validate", dir)
-		measure(fmt.Sprint("render/clusters=", count), exitOK, "render", dir)
-		measure(fmt.Sprint("render-resources/clusters=", count), exitOK, "render", "cluster0.example.com", dir, "--resources")
+		b.Run(fmt.Sprint("clusters=", count), func(b *testing.B) {
+			dir := writeClusters(b, "cluster", count, "")
+			measure(b, "validate-changed", exitOK, "validate", dir)
+			measure(b, "validate-unchanged", exitOK, "validate", dir)
+			measure(b, "render", exitOK, "render", dir)
+			measure(b, "render-resources", exitOK, "render", "cluster0.example.com", dir, "--resources")
+		})
 	}
 
-	var unknown strings.Builder
-	for i := range 6000 {
-		fmt.Fprintf(&unknown, "  unknown%d: 1\n", i)
-	}
-	measure("validate-changed/unknown-fields=6000", exitFailure, "validate", writeClusters(b, "unknown", 1, unknown.String()))
+	b.Run("unknown-fields=6000", func(b *testing.B) {
+		var fields strings.Builder
+		for i := range 6000 {
+			fmt.Fprintf(&fields, "  unknown%d: 1\n", i)
+		}
+		measure(b, "validate-changed", exitFailure, "validate", writeClusters(b, "unknown", 1, fields.String()))
+	})
 
-	for _, clusters := range []int{3, 30} {
-		for _, records := range []int{100, 10_000} {
-			dir := writeAuditLog(b, clusters, records)
-			size := fmt.Sprintf("/clusters=%d/records=%d", clusters, records)
-			measure("history"+size, exitOK, "history", "--repo", dir)
-			measure("history-verify"+size, exitOK, "history", "--repo", dir, "--verify")
+	for _, records := range []int{100, 10_000} {
+		for _, clusters := range []int{3, 30} {
+			b.Run(fmt.Sprintf("records=%d,clusters=%d", records, clusters), func(b *testing.B) {
+				dir := writeAuditLog(b, clusters, records)
+				measure(b, "history", exitOK, "history", "--repo", dir)
+				measure(b, "history-verify", exitOK, "history", "--repo", dir, "--verify")
+			})
 		}
 	}
 }
@@ -161,7 +166,6 @@ func writeAuditLog(b *testing.B, clusters, records int) string {
 	}
 
 	git(tree.stream.String(), "fast-import", "--quiet")
-	git("", "repack", "-adfq") // as a clone has it
 	return dir
 }
 
