@@ -57,8 +57,6 @@ func (c *fakeAuditor) Interrupt(_ context.Context, cluster, reason string) error
 
 func (c *fakeAuditor) Changes(context.Context, string, ...string) (int, error) { return 0, nil }
 
-func (c *fakeAuditor) Flush(context.Context) error { return nil }
-
 func TestControllerReportsEveryReconcileToTheAuditor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		vpc := topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}
@@ -136,10 +134,10 @@ func TestAForgedAuditRecordIsLoggedAndNotified(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// A notifier that stops delivers what is queued.
+	// An outbox that stops delivers what is queued.
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	r.notifier.Run(stopped)
+	r.outbox.Run(stopped)
 
 	if !strings.Contains(logged.String(), "tampered") {
 		t.Errorf("log = %q, want a line about tampering", logged.String())

@@ -191,7 +191,6 @@ func (c *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason)
 		return
 	}
 
-	c.FlushAuditLog(ctx)
 	isFirstPoll := c.set.headHash() == ""
 
 	changed, pollErr := c.poller.poll(ctx)
@@ -310,9 +309,4 @@ func (c *controller) runQueued(ctx context.Context, managed *managedCluster) {
 	if !managed.running {
 		c.tasks.Done()
 	}
-}
-
-// FlushAuditLog pushes, in the background, the audit records that could not be pushed earlier.
-func (c *controller) FlushAuditLog(ctx context.Context) {
-	c.tasks.Go(func() { c.audit.Flush(ctx) })
 }

@@ -90,7 +90,7 @@ func (p *fakePoster) Post(_ context.Context, s commitstatus.Status) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if s.First && s.Context == "quorate/apply" && slices.ContainsFunc(p.posted, func(o commitstatus.Status) bool { return o.Commit == s.Commit && o.Context == s.Context }) {
-		return nil // like commitstatus.Spool
+		return nil // like commitstatus.Sender
 	}
 	p.posted = append(p.posted, s)
 	return nil

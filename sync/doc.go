@@ -23,6 +23,7 @@
 //	reporting           posts commit statuses
 //	publishing, view    send the status to the UI, the metrics, the notifications and the state store
 //	audit, rollouts     record what was changed, and because of which commits
+//	outbox              delivers audit records, commit statuses and notifications
 //	pauses, backups     watch for pauses and verify etcd backups, beside the loop
 //	review              plans pull requests
 package sync

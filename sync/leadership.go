@@ -193,7 +193,7 @@ func (s *Service) showStandby(reason string) {
 // showLeading shows in the metrics that this service leads, and loads the earlier reconciles into the UI.
 func (s *Service) showLeading(r *repository) {
 	s.metrics.SetLeader(true)
-	s.metrics.SetSpool(r.spool)
+	s.metrics.SetSpool(r.statuses)
 	if err := s.board.Open(); err != nil {
 		s.log.Warn("cannot load earlier reconciles into the web UI", "error", err)
 	}

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
-	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/sandbox"
 	"github.com/quorate/quorate/sync/access"
@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/publishing"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -53,8 +54,9 @@ type repository struct {
 	promotion *promotion.Promotion
 
 	host      host.Host
-	spool     *commitstatus.Spool
-	outbox    *reporting.Outbox
+	outbox    *outbox.Outbox
+	statuses  *commitstatus.Sender
+	corrector *reporting.Corrector
 	audit     *recording.Appender
 	notifier  *notify.Notifier
 	publisher *publishing.Publisher
@@ -84,6 +86,7 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 		checkout:     checkout{RepositoryConfig: s.cfg.Repository, log: s.log},
 		service:      s,
 		session:      session,
+		outbox:       outbox.New(),
 		pauseChanged: make(chan struct{}, 1),
 	}
 	r.polled, r.markPolled = context.WithCancel(context.Background())
@@ -158,8 +161,9 @@ func (r *repository) openNotifier() error {
 		Reread:      s.receivers.NewReader(isDeposed),
 		Environment: r.promotion.EnvironmentOf,
 		State:       doc,
+		Outbox:      r.outbox,
 		OnResult:    s.metrics.RecordNotification,
-		Rollout:     s.latestRollout,
+		Rollout:     r.latestRollout,
 		Log:         r.log,
 	}
 	if public := s.cfg.Web.PublicURL; public != nil {
@@ -169,6 +173,9 @@ func (r *repository) openNotifier() error {
 	return nil
 }
 
+// defaultRetryInterval is how often audit records and commit statuses are retried if no poll interval is configured.
+const defaultRetryInterval = 30 * time.Second
+
 // openOutputs opens what the service writes to: the Git host, the queue of commit statuses, the audit log and the published status.
 func (r *repository) openOutputs() (err error) {
 	s := r.service
@@ -176,30 +183,31 @@ func (r *repository) openOutputs() (err error) {
 		return err
 	}
 
-	doc, err := r.session.Open("statuses.json")
-	if err != nil {
-		return err
+	retry := defaultRetryInterval
+	if poll := s.cfg.Schedule.Poll; poll > 0 {
+		retry = poll
 	}
-	r.spool = commitstatus.NewSpool(doc, host.PosterWhileLeading(r.host, commitstatus.NewNotes(r.git), s.elector))
-	batches := batch.NewWindow()
-	r.spool.Window = batches
 
-	auditLog, err := r.openAuditLog(batches)
+	// The audit log comes first, so that the outbox pushes a batch of its records before the statuses that announce them.
+	auditLog, err := r.openAuditLog(retry)
 	if err != nil {
 		return err
 	}
 	r.audit = recording.NewAppender(auditLog, s.writesAuditLog, r.log)
 
-	r.outbox = &reporting.Outbox{
-		Batches:  batches,
-		Spool:    r.spool,
-		AuditLog: auditLog,
-		Host:     r.host,
-		Elector:  s.elector,
-		Poll:     s.cfg.Schedule.Poll,
-		PlanOnly: s.cfg.PlanOnly,
-		Log:      r.log,
+	doc, err := r.session.Open("statuses.json")
+	if err != nil {
+		return err
 	}
+	r.statuses = commitstatus.NewSender(commitstatus.Config{
+		State:         doc,
+		Next:          host.PosterWhileLeading(r.host, commitstatus.NewNotes(r.git), s.elector),
+		Outbox:        r.outbox,
+		RetryInterval: retry,
+		IsHeld:        func(context.Context) bool { return s.elector.OnlyMonitors() },
+		Log:           r.log,
+	})
+	r.corrector = &reporting.Corrector{Statuses: r.statuses, Host: r.host, Elector: s.elector, Interval: retry, Log: r.log}
 
 	self := status.Service{State: status.ServiceRunning, Host: access.Identity("quorate run").Host, Source: strings.TrimSpace(r.sourceID())}
 	if s.cfg.PlanOnly {
@@ -218,7 +226,7 @@ func (r *repository) openOutputs() (err error) {
 	return nil
 }
 
-func (r *repository) openAuditLog(batches *batch.Window) (*audit.Log, error) {
+func (r *repository) openAuditLog(retry time.Duration) (*audit.Log, error) {
 	by := access.Identity("quorate run")
 	doc, err := r.session.Open("audit.json")
 	if err != nil {
@@ -226,11 +234,13 @@ func (r *repository) openAuditLog(batches *batch.Window) (*audit.Log, error) {
 	}
 
 	return audit.Open(audit.Config{
-		State:   doc,
-		Window:  batches,
-		Log:     r.log,
-		Version: r.service.cfg.Version,
-		Holder:  fmt.Sprintf("%s/%d", by.Host, by.Process),
+		State:         doc,
+		Outbox:        r.outbox,
+		RetryInterval: retry,
+		IsHeld:        func(ctx context.Context) bool { return !r.service.writesAuditLog() || r.service.elector.IsDeposed(ctx) },
+		Log:           r.log,
+		Version:       r.service.cfg.Version,
+		Holder:        fmt.Sprintf("%s/%d", by.Host, by.Process),
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -305,12 +315,8 @@ func (r *repository) readUnits(commit string) (map[string]manifests.Unit, error)
 }
 
 // latestRollout returns the newest rollout record of a cluster, or a zero record if it has none.
-func (s *Service) latestRollout(cluster string) rollouts.Record {
-	repo, _ := s.findCluster(cluster)
-	if repo == nil {
-		return rollouts.Record{}
-	}
-	record, _ := repo.rollouts.Tracker.Latest(cluster)
+func (r *repository) latestRollout(cluster string) rollouts.Record {
+	record, _ := r.rollouts.Tracker.Latest(cluster)
 	return record.WithEarlier().Attributed()
 }
 
@@ -346,7 +352,7 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 		Repository:     mirror,
 		Path:           r.Path,
 		Branch:         r.branch(),
-		Statuses:       r.spool,
+		Statuses:       r.statuses,
 		Planner:        r.proposals,
 		BranchState:    reviewedBranch{r},
 		Publisher:      reviewPublisher{Publisher: r.publisher, service: s},

@@ -438,7 +438,6 @@ func (e *scriptEnv) Changes(ctx context.Context, cluster string, commits ...stri
 }
 func (e *scriptEnv) Forget(string) error                             { return nil }
 func (e *scriptEnv) Interrupt(context.Context, string, string) error { return nil }
-func (e *scriptEnv) Flush(context.Context) error                     { return nil }
 
 // fakeCluster is one cluster in the fake AWS. A rolling update takes ten minutes for each of its three zones.
 type fakeCluster struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -96,6 +97,7 @@ type fleet struct {
 	session  *state.Session
 	stateDir string
 	poster   *fakePoster
+	statuses *commitstatus.Sender
 }
 
 func newFleet(t testing.TB, url string) fleet {
@@ -103,13 +105,13 @@ func newFleet(t testing.TB, url string) fleet {
 	f.session = statetest.Session(t, f.stateDir)
 	open := func(name string) *state.Document { return must(f.session.Open(name + ".json")) }
 	git, log := must(manifests.OpenBranch(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
-	spool := commitstatus.NewSpool(open("statuses"), f.poster)
+	f.statuses = commitstatus.NewSender(commitstatus.Config{State: open("statuses"), Next: f.poster, Outbox: outbox.New()})
 	rules := promotion.New(promotion.Config{History: git, State: open("promotion"), Log: log})
 	claims := identity.OpenRegistry(open("registry"))
 	f.controller = newController(withStandaloneDefaults(t, controllerConfig{
-		Repository: git, Poster: spool, Posted: spool, Inventory: open("clusters"), Promotion: rules, Log: log,
+		Repository: git, Poster: f.statuses, Posted: f.statuses, Inventory: open("clusters"), Promotion: rules, Log: log,
 		Schedule: must(schedule.New(schedule.Config{})),
-		Auditor:  audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }}),
+		Auditor:  audit.Open(audit.Config{Outbox: outbox.New(), State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }}),
 		Backend: &fakeBackend{run: func(_ context.Context, t task) reconcile.Result {
 			return built(reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Cluster: t.cluster}, Err: claims.RecordAccepted(t.cluster)})
 		}},
@@ -122,6 +124,7 @@ func (f fleet) check(ctx context.Context, reason schedule.Reason) {
 	for _, m := range f.set.clusters {
 		f.reconcileAndReport(ctx, m, reason)
 	}
+	_ = f.statuses.Flush(ctx)
 	_ = f.session.Flush()
 }
 

@@ -242,16 +242,17 @@ func (s *Service) runTerm(ctx context.Context) error {
 	return s.runRepository(term.Context, repo) //nolint:contextcheck // the term's context derives from ctx
 }
 
-// runRepository runs the notifier, the webhook handler and the repository until ctx ends.
+// runRepository runs the outbox, the webhook handler and the repository until ctx ends.
 func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 	defer repo.leases.ReleaseAll(ctx)
+	defer repo.git.Close()
 
-	// The notifier must run until the last reconcile has finished.
-	notifying, stopNotifier := context.WithCancel(context.WithoutCancel(ctx))
-	var notifier sync.WaitGroup
-	notifier.Go(func() { repo.notifier.Run(notifying) })
-	defer notifier.Wait()
-	defer stopNotifier()
+	// The outbox must run until the last reconcile has finished.
+	delivering, stopOutbox := context.WithCancel(context.WithoutCancel(ctx))
+	var outbox sync.WaitGroup
+	outbox.Go(func() { repo.outbox.Run(delivering) })
+	defer outbox.Wait()
+	defer stopOutbox()
 
 	s.repo.Store(repo)
 	defer s.repo.Store(nil)

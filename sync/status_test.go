@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -37,7 +38,7 @@ type fakeNotes struct {
 // openAuditLog opens an audit log that writes to the notes and has its own state folder.
 func (n *fakeNotes) openAuditLog(t *testing.T) *audit.Log {
 	t.Helper()
-	return audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Write: func(_ context.Context, change func(audit.Tree) error) error {
+	return audit.Open(audit.Config{Outbox: outbox.New(), State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Write: func(_ context.Context, change func(audit.Tree) error) error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.down.Load() {

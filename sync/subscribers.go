@@ -35,6 +35,7 @@ type subscriber interface {
 // onPoll hands the result of a poll of Git to the statuses of the clusters, the UI and the listener.
 func (r *repository) onPoll(commit string, err error) {
 	r.markPolled()
+	r.audit.PushSoon()
 	r.publisher.SetPolled(err)
 	r.publisher.SetDamaged(r.session.ListDamaged())
 	if book := r.promotion.CurrentRulebook(); len(book.Problems) == 0 {
@@ -93,7 +94,7 @@ func (r *repository) onResult(reason schedule.Reason, c desired.Cluster, result 
 	r.reviews.Clusters.Observe(c.Name, result)
 
 	if reason == schedule.Drift || reason == schedule.Webhook {
-		r.outbox.CheckStatuses(result.Status.Commit)
+		r.corrector.Check(result.Status.Commit)
 	}
 
 	driftCheckSucceeded := reason == schedule.Drift && result.Err == nil

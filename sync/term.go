@@ -19,13 +19,12 @@ import (
 
 // run reconciles the repository's clusters and plans its pull requests until ctx ends.
 func (r *repository) run(ctx context.Context) {
-	defer r.git.Close()
 	if !r.service.cfg.PlanOnly {
 		r.rollouts.Resume(r.service.board.SetRollouts)
 	}
 
 	var tasks sync.WaitGroup
-	tasks.Go(func() { r.outbox.Run(ctx) })
+	tasks.Go(func() { r.corrector.Run(ctx) })
 	tasks.Go(func() { r.awaitReadiness(ctx) })
 	tasks.Go(func() { r.audit.Watch(ctx, r.service.elector.IsDeposed) })
 	tasks.Go(func() {
@@ -37,9 +36,7 @@ func (r *repository) run(ctx context.Context) {
 		r.reviews.Run(ctx)
 	})
 	r.runController(ctx)
-
 	tasks.Wait()
-	r.outbox.FlushLastBatch(ctx)
 }
 
 // runController builds the controller, and runs it together with the health, pause and backup watchers until ctx ends.
@@ -66,7 +63,7 @@ func (r *repository) runController(ctx context.Context) {
 		Backend:    r,
 		Approvals:  approvals,
 		Poster:     r.newPoster(),
-		Posted:     r.spool,
+		Posted:     r.statuses,
 		Auditor:    r.newAuditRecorder(),
 		Subscriber: r,
 		Log:        r.log,
@@ -112,7 +109,7 @@ func (r *repository) newPoster() commitstatus.Poster {
 		return nil
 	}
 
-	var poster commitstatus.Poster = r.spool
+	var poster commitstatus.Poster = r.statuses
 	if cfg.Web.PublicURL != nil {
 		poster = web.LinkingPoster{Next: poster, PublicURL: cfg.Web.PublicURL}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
@@ -55,6 +56,7 @@ func addAuditRecords(t *testing.T, dir, stateFile string) {
 		t.Fatal(err)
 	}
 	log := audit.Open(audit.Config{
+		Outbox:   outbox.New(),
 		State:    statetest.Document(t, stateFile),
 		Holder:   "host/1",
 		OnReport: func(report audit.Record) { t.Log(report.Reason) },

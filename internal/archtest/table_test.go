@@ -269,7 +269,7 @@ var importRules = map[string]importRule{
 	"sync": {
 		[]string{
 			"actual/health", "apply", "apply/input", "desired", "desired/layout", "diff/render", "internal/awsapi", "internal/awscall",
-			"internal/batch", "internal/clock", "internal/condition", "internal/durable", "internal/prices", "internal/printable",
+			"internal/clock", "internal/condition", "internal/durable", "internal/prices", "internal/printable",
 			"internal/sandbox", "internal/watchdog", "sync/...",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
@@ -295,6 +295,10 @@ var importRules = map[string]importRule{
 		},
 		"it elects a leader and takes its leases, without knowing what the leader does with them",
 	},
+	"sync/outbox": {
+		[]string{"internal/netutil", "internal/watchdog", "sync/state"},
+		"it saves and retries messages without knowing what they say",
+	},
 	"sync/pauses": {
 		[]string{
 			"desired", "internal/topology", "internal/watchdog", "sync/access", "sync/audit/recording", "sync/leader", "sync/state",
@@ -312,7 +316,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/reporting": {
 		[]string{
-			"apply", "desired", "internal/batch", "internal/condition", "internal/filetree", "internal/printable", "internal/watchdog",
+			"apply", "desired", "internal/condition", "internal/filetree", "internal/printable", "internal/watchdog",
 			"sync/audit", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/leader", "sync/promotion",
 			"sync/reconcile", "sync/reconcile/planning", "sync/status", "sync/view/statustext",
 		},
@@ -464,7 +468,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/git/signature": {nil, "it verifies the commits that sync/git/gitrepo has read, and does not access Git itself"},
 	"sync/hosts/commitstatus": {
-		[]string{"internal/batch", "internal/condition", "internal/printable", "sync/state"},
+		[]string{"internal/condition", "internal/printable", "sync/outbox", "sync/state"},
 		"it posts the statuses that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/hosts/host": {
@@ -486,7 +490,7 @@ var importRules = map[string]importRule{
 
 	// Views, which present the status.
 	"sync/audit": {
-		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
+		[]string{"internal/condition", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/outbox", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/audit/recording": {
@@ -494,7 +498,7 @@ var importRules = map[string]importRule{
 			"apply", "apply/input", "desired", "internal/awsapi", "internal/condition", "internal/printable", "internal/redact",
 			"internal/topology", "internal/watchdog", "sync/audit", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/reconcile", "sync/reconcile/drift", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/schedule",
-			"sync/state", "sync/status",
+			"sync/outbox", "sync/state", "sync/status",
 		},
 		"it converts results into records, so that package audit need not know the reconcile",
 	},
@@ -514,8 +518,8 @@ var importRules = map[string]importRule{
 	"sync/view/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status"}, viewReason},
 	"sync/view/notify": {
 		[]string{
-			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/rollouts",
-			"sync/state", "sync/status",
+			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/outbox",
+			"sync/rollouts", "sync/state", "sync/status",
 		},
 		viewReason,
 	},
@@ -561,7 +565,6 @@ var importRules = map[string]importRule{
 		[]string{"internal/condition", "internal/printable"},
 		"packages that only decide import it, so it must not import a client",
 	},
-	"internal/batch":   {nil, "it decides when to write, without knowing what is written"},
 	"internal/cli":     {nil, "both programs import it, so it must not depend on the commands of either"},
 	"internal/confirm": {nil, "every stage that needs a confirmation imports it, so it must not import any of them"},
 	"internal/durable": {nil, "it stores bytes without knowing what they mean"},

@@ -146,9 +146,9 @@ func (l *Log) Inspect(ctx context.Context) error {
 	}
 	defer l.pushMu.Unlock()
 
-	l.mu.Lock()
+	l.store.Lock()
 	heads := maps.Clone(l.spool.Heads)
-	l.mu.Unlock()
+	l.store.Unlock()
 
 	maps.DeleteFunc(heads, func(_ string, head clusterHead) bool { return head.Commit == "" }) // a report needs a commit
 	if len(heads) == 0 {
@@ -159,15 +159,15 @@ func (l *Log) Inspect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return l.markPushed(pushed)
+	return l.updateSpool(func(s *spool) { s.markPushed(pushed) })
 }
 
 // Release says that a cluster's manifests have left this service. Records of other services are then expected, until this one
 // changes the cluster again.
 func (l *Log) Release(cluster string) error {
-	l.mu.Lock()
+	l.store.Lock()
 	isOwned := l.spool.Heads[cluster].Owned
-	l.mu.Unlock()
+	l.store.Unlock()
 	if !isOwned {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
@@ -53,6 +54,7 @@ func (s *notesFixture) must(err error) {
 
 func (s *notesFixture) open(stateFile string) *Log {
 	return Open(Config{
+		Outbox: outbox.New(),
 		State:  statetest.Document(s.t, stateFile),
 		Holder: fmt.Sprint("host/", s.changes),
 		OnReport: func(report Record) {

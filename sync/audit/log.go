@@ -9,22 +9,20 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 
-	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/netutil"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/state"
 )
 
-// A Recorder records what reconciles do. [Log] implements it, and the web UI wraps one to show running reconciles.
+// A Recorder records what reconciles do. [Log] implements it.
 type Recorder interface {
 	// Begin durably saves what a reconcile is about to do. Record, Forget or Interrupt ends that reconcile.
 	Begin(r Record) error
 	Record(ctx context.Context, r Record) error
 	Forget(cluster string) error
 	Interrupt(ctx context.Context, cluster, reason string) error
-	// Flush pushes the records that are still queued.
-	Flush(ctx context.Context) error
 	// Changes counts the distinct resources that were changed to apply the commits to the cluster.
 	Changes(ctx context.Context, cluster string, commits ...string) (int, error)
 }
@@ -36,9 +34,10 @@ type Config struct {
 	// Write atomically updates the audit log's Git notes ref on the remote. It may call change several times.
 	// gitrepo.Repo.WriteNotes implements it.
 	Write func(ctx context.Context, change func(Tree) error) error
-	// Window, if set, batches pushes while many clusters are writing. Their records are saved at once, and pushed by
-	// [Log.Flush].
-	Window *batch.Window
+	// Outbox pushes the records. It retries every RetryInterval, unless IsHeld is set and returns true.
+	Outbox        *outbox.Outbox
+	RetryInterval time.Duration
+	IsHeld        func(context.Context) bool
 	// Version is Quorate's version, and Holder is the name under which this replica takes the lease (the lock) of a cluster.
 	// Both are copied into each record.
 	Version, Holder string
@@ -51,14 +50,18 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// A Log queues audit records in the state store and pushes them to Git. It is safe for concurrent use.
+// A Log is the journal of a service. Each event is recorded here once, and the outbox takes it to the Git notes. It is safe for
+// concurrent use.
 type Log struct {
 	cfg    Config
 	signer signer
 
-	mu     sync.Mutex
-	spool  spool
-	pushMu netutil.Mutex // one push at a time
+	// store guards spool and queue.
+	store *outbox.Store
+	spool spool
+	queue *outbox.Queue[Record]
+
+	pushMu netutil.Mutex // one push or inspection at a time
 }
 
 // Open loads the spool, the queue of unpushed records, that an earlier process saved. Each reconcile that was still in
@@ -77,6 +80,28 @@ func Open(cfg Config) *Log {
 		spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}},
 	}
 	state.Load(cfg.State, &l.spool)
+
+	var backlog []outbox.Message[Record]
+	for _, record := range l.spool.Backlog {
+		backlog = append(backlog, outbox.Message[Record]{ID: record.ID, Content: record})
+	}
+	l.spool.Backlog = nil
+
+	l.store = outbox.NewStore(cfg.State, func() spool {
+		saved := l.spool
+		saved.Backlog = l.queue.Contents()
+		return saved
+	})
+	l.queue = outbox.Open(cfg.Outbox, l.store, notesReceiver{l}, outbox.Policy{
+		Name:       "audit log",
+		Capacity:   maxBacklog,
+		BatchSize:  maxRecordsPerPush,
+		InOrder:    true,
+		Direct:     true,
+		MinBackoff: cfg.RetryInterval,
+		MaxBackoff: cfg.RetryInterval,
+		IsHeld:     cfg.IsHeld,
+	}, backlog)
 
 	// A new secret is saved with the first record, so a successor that inherits a record also inherits the key.
 	l.spool.SigningSecret = cmp.Or(l.spool.SigningSecret, rand.Text())
@@ -97,26 +122,13 @@ func wrapSpoolError(err error) error {
 	return fmt.Errorf("audit spool: %w", err)
 }
 
-// updateSpool applies change, drops the oldest records beyond maxBacklog, and schedules a batched save.
+// updateSpool applies change, and saves the result without waiting for S3.
 func (l *Log) updateSpool(change func(*spool)) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.store.Lock()
+	defer l.store.Unlock()
 
 	change(&l.spool)
-	for len(l.spool.Backlog) > maxBacklog {
-		dropped := l.spool.Backlog[0]
-		l.spool.Backlog = l.spool.Backlog[1:]
-		l.cfg.Log.Error("dropped the oldest audit record, because too many wait; let the service push "+Ref,
-			"cluster", dropped.Cluster,
-			"commit", dropped.Commit,
-			"result", dropped.Result,
-			"author", dropped.Author,
-			"reason", dropped.Reason,
-			"began", dropped.Began,
-		)
-	}
-
-	return wrapSpoolError(l.cfg.State.SaveBatched(&l.mu, func() any { return l.spool }))
+	return wrapSpoolError(l.store.Save())
 }
 
 // updateSpoolDurably is like updateSpool, but returns only after the state store has the change.
@@ -124,20 +136,13 @@ func (l *Log) updateSpoolDurably(change func(*spool)) error {
 	if err := l.updateSpool(change); err != nil {
 		return err
 	}
-
-	l.mu.Lock()
-	err := l.cfg.State.Save(l.spool) // a batched save would only log its error
-	l.mu.Unlock()
-	if err != nil {
-		return wrapSpoolError(err)
-	}
-	return wrapSpoolError(l.cfg.State.Flush())
+	return wrapSpoolError(l.store.Commit())
 }
 
 // isInProgress reports whether a reconcile of the cluster has called Begin. Most reconciles never do, and need no save.
 func (l *Log) isInProgress(cluster string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.store.Lock()
+	defer l.store.Unlock()
 	_, begun := l.spool.InProgress[cluster]
 	return begun
 }
@@ -165,7 +170,7 @@ func (l *Log) enqueueInterrupted(cluster, reason string) (begun bool, err error)
 		record.Result = Interrupted
 		record.Reason = reason
 		record.Ended = record.Began
-		s.enqueue(record.normalize())
+		l.enqueue(record.normalize())
 	})
 	return begun, err
 }
@@ -198,7 +203,7 @@ func (l *Log) Forget(cluster string) error {
 	})
 }
 
-// Record ends a reconcile, saves its record and pushes it. If the push fails, the error wraps [ErrDeferred]. A record that
+// Record ends a reconcile, saves its record and pushes it. If the push fails, the error wraps [outbox.ErrDeferred]. A record that
 // changed nothing and repeats the cluster's previous one is dropped, or every drift check would record the same refusal again.
 func (l *Log) Record(ctx context.Context, record Record) error {
 	if l.isRepeatedRefusal(record) {
@@ -211,13 +216,13 @@ func (l *Log) Record(ctx context.Context, record Record) error {
 }
 
 // Append queues a record that is not about a reconcile, and does not affect a reconcile in progress. It returns once the state
-// store has the record. [Log.Flush] pushes it, unless a recent record of this service has the same ID.
+// store has the record. The outbox pushes it, unless a recent record of this service has the same ID.
 func (l *Log) Append(record Record) error {
 	record = l.withDefaults(record)
 	if err := record.validateClusterAndCommit(); err != nil {
 		return err
 	}
-	return l.updateSpoolDurably(func(s *spool) { s.enqueue(record) })
+	return l.updateSpoolDurably(func(*spool) { l.enqueue(record) })
 }
 
 // isRepeatedRefusal reports whether a reconcile never called Begin, changed nothing, and has the same content, apart from IDs
@@ -225,8 +230,8 @@ func (l *Log) Append(record Record) error {
 func (l *Log) isRepeatedRefusal(record Record) bool {
 	record = l.withDefaults(record)
 
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.store.Lock()
+	defer l.store.Unlock()
 	_, begun := l.spool.InProgress[record.Cluster]
 	return !begun && !record.hasChanges() && l.spool.Heads[record.Cluster].Fingerprint == record.fingerprint()
 }
@@ -251,7 +256,7 @@ func (l *Log) enqueueFinished(record Record) error {
 
 		head.Fingerprint = fingerprint
 		s.Heads[record.Cluster] = head
-		s.enqueue(record)
+		l.enqueue(record)
 	})
 }
 
@@ -279,7 +284,7 @@ const maxSigners = 16
 type spool struct {
 	// InProgress has the running reconcile of each cluster.
 	InProgress map[string]Record `json:"inProgress"`
-	// Backlog are the records that wait to be pushed, oldest first.
+	// Backlog are the records that wait to be pushed, oldest first. In memory, the outbox has them.
 	Backlog []Record `json:"backlog,omitempty"`
 	// Heads has the newest record of each cluster that this service pushed.
 	Heads map[string]clusterHead `json:"heads"`
@@ -301,21 +306,24 @@ type clusterHead struct {
 	Signers []string `json:"signers,omitempty"`
 }
 
-// enqueue adds a record to the backlog, replacing any record with the same ID. It sorts the backlog by end time, and drops the
-// steps of older records beyond maxBacklogSteps.
-func (s *spool) enqueue(r Record) {
-	s.Backlog = slices.DeleteFunc(s.Backlog, func(old Record) bool { return old.ID == r.ID })
-	s.Backlog = append(s.Backlog, r)
-	slices.SortFunc(s.Backlog, func(a, b Record) int {
+// enqueue queues a record in place of any with the same ID. It sorts the queue by end time, and drops the steps of older records
+// beyond maxBacklogSteps. The store must be locked.
+func (l *Log) enqueue(r Record) {
+	l.queue.Add(outbox.Message[Record]{ID: r.ID, Content: r})
+
+	backlog := l.queue.Messages()
+	slices.SortFunc(backlog, func(x, y *outbox.Message[Record]) int {
+		a, b := &x.Content, &y.Content
 		return cmp.Or(a.Ended.Compare(b.Ended), a.Began.Compare(b.Began), strings.Compare(a.ID, b.ID))
 	})
 
 	size := 0
-	for i, old := range slices.Backward(s.Backlog) {
+	for _, message := range slices.Backward(backlog) {
+		old := message.Content
 		details, _ := json.Marshal([]any{old.Steps, old.Requests, old.Commits, old.Gap}) // none has a field that can fail to encode
 		size += len(details)
 		if size > maxBacklogSteps {
-			s.Backlog[i] = old.withoutDetails()
+			message.Content = old.withoutDetails()
 		}
 	}
 }

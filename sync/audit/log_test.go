@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
@@ -61,7 +62,8 @@ func (u upstream) openLog(dir, holder string, onReport func(audit.Record)) *audi
 		u.t.Fatal(err)
 	}
 	return audit.Open(audit.Config{
-		State: statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", OnReport: onReport,
+		Outbox: outbox.New(),
+		State:  statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", OnReport: onReport,
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -169,7 +171,7 @@ func TestConcurrentWritersLoseNoRecordsAndDoNotFork(t *testing.T) {
 		group.Go(func() {
 			for n := range recordsPerService {
 				err := l.Record(t.Context(), reconcileRecord(fmt.Sprintf("c%d.example.com", s), u.first, n))
-				if err != nil && !errors.Is(err, audit.ErrDeferred) {
+				if err != nil && !errors.Is(err, outbox.ErrDeferred) {
 					t.Error(err)
 				}
 			}
@@ -196,7 +198,7 @@ func TestUnpushedRecordsSurviveARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := range 40 { // more than fit in one push
-		if err := l.Record(t.Context(), reconcileRecord("ha.example.com", u.first, 1+n)); !errors.Is(err, audit.ErrDeferred) {
+		if err := l.Record(t.Context(), reconcileRecord("ha.example.com", u.first, 1+n)); !errors.Is(err, outbox.ErrDeferred) {
 			t.Fatalf("repository unreachable: error = %v, want ErrDeferred", err)
 		}
 	}
@@ -224,7 +226,7 @@ func TestRecordIsNotPushedTwiceAfterACrash(t *testing.T) {
 	if err := os.Rename(u.dir, u.dir+"-away"); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Record(t.Context(), reconcileRecord("ha.example.com", u.first, 0)); !errors.Is(err, audit.ErrDeferred) {
+	if err := l.Record(t.Context(), reconcileRecord("ha.example.com", u.first, 0)); !errors.Is(err, outbox.ErrDeferred) {
 		t.Fatal(err)
 	}
 	if err := os.Rename(u.dir+"-away", u.dir); err != nil {
@@ -341,7 +343,7 @@ func TestTheBacklogKeepsItsRecordsWhenTheirStepsNoLongerFit(t *testing.T) {
 	for n := range records {
 		r := reconcileRecord("ha.example.com", u.first, n)
 		r.Steps = slices.Repeat([]audit.Step{{Ref: strings.Repeat("x", 290), Reason: strings.Repeat("y", 290), State: "done"}}, 500)
-		if err := l.Record(t.Context(), r); !errors.Is(err, audit.ErrDeferred) {
+		if err := l.Record(t.Context(), r); !errors.Is(err, outbox.ErrDeferred) {
 			t.Fatal(err)
 		}
 	}
@@ -357,7 +359,7 @@ func TestRecordWithInvalidClusterOrCommitIsRejected(t *testing.T) {
 	u := newUpstream(t)
 	l := u.openLog(t.TempDir(), "a/1", nil)
 	for _, r := range []audit.Record{reconcileRecord("../../x", u.first, 0), reconcileRecord("", u.first, 0), reconcileRecord("ha.example.com", "main", 0)} {
-		if err := l.Record(t.Context(), r); err == nil || errors.Is(err, audit.ErrDeferred) {
+		if err := l.Record(t.Context(), r); err == nil || errors.Is(err, outbox.ErrDeferred) {
 			t.Errorf("record of cluster %q at commit %q: error = %v, want it rejected", r.Cluster, r.Commit, err)
 		}
 	}

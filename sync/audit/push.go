@@ -6,63 +6,97 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/condition"
 )
 
-// ErrDeferred means that a record is saved in the state store but not pushed. A later call pushes it.
-var ErrDeferred = errors.New("the record is kept to be pushed later")
+const (
+	// maxRecordsPerPush limits the size of one commit of the notes ref.
+	maxRecordsPerPush = 32
+	// pushTimeout limits one push. A host that hangs would otherwise keep every reader from the notes.
+	pushTimeout = 20 * time.Second
+)
 
-// maxRecordsPerPush limits the size of one commit of the notes ref.
-const maxRecordsPerPush = 32
+// Push has the queued records pushed, at once or with the next batch. Call it after a record of the cluster was queued.
+func (l *Log) Push(ctx context.Context, cluster string) error { return l.queue.Send(ctx, cluster, "") }
 
-// Push pushes all queued records to Git, unless so many clusters are writing that the push waits for the next batch. Call it
-// after a record of the cluster was queued.
-func (l *Log) Push(ctx context.Context, cluster string) error {
-	if l.cfg.Window.Collect(cluster) {
-		return nil
+// Flush pushes all queued records. If a push fails, the error wraps [outbox.ErrDeferred] and the cause.
+func (l *Log) Flush(ctx context.Context) error { return l.queue.Flush(ctx) }
+
+// PushSoon has the outbox push the queued records, without waiting for its next retry. It does not block.
+func (l *Log) PushSoon() {
+	if l.countQueued() == 0 {
+		l.cfg.OnPush(0, nil) // another leader has pushed what this service could not in its last term
+		return
 	}
-	return l.Flush(ctx)
+	l.queue.Wake()
 }
 
-// Flush pushes all queued records. If a push fails, the error wraps [ErrDeferred] and the cause.
-func (l *Log) Flush(ctx context.Context) error {
+func (l *Log) countQueued() int {
+	l.store.Lock()
+	defer l.store.Unlock()
+	return len(l.queue.Messages())
+}
+
+// notesReceiver is the receiver of the outbox that appends records to the Git notes.
+type notesReceiver struct{ *Log }
+
+// Deliver pushes the records in one commit of the notes ref.
+func (r notesReceiver) Deliver(ctx context.Context, records []Record) error {
+	err := r.pushBatch(ctx, records)
+	if err == nil {
+		r.cfg.OnPush(0, nil)
+		return nil
+	}
+
+	r.cfg.OnPush(r.countQueued(), err)
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		r.cfg.Log.Warn("cannot push the audit log; trying again later", "error", err, "code", condition.CodeAuditLogNotPushed)
+	}
+	return err
+}
+
+// Lost logs the most important fields of a record, because nothing else will have them.
+func (r notesReceiver) Lost(dropped Record, _ error) {
+	r.cfg.Log.Error("dropped the oldest audit record, because too many wait; let the service push "+Ref,
+		"cluster", dropped.Cluster,
+		"commit", dropped.Commit,
+		"result", dropped.Result,
+		"author", dropped.Author,
+		"reason", dropped.Reason,
+		"began", dropped.Began,
+	)
+}
+
+func (l *Log) pushBatch(ctx context.Context, records []Record) error {
+	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
+	defer cancel()
+
 	if err := l.pushMu.LockContext(ctx); err != nil {
-		return fmt.Errorf("wait for another push of the audit log: %w", err)
+		return fmt.Errorf("wait for an inspection of the audit log: %w", err)
 	}
 	defer l.pushMu.Unlock()
 
-	for {
-		l.mu.Lock()
-		pending := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), maxRecordsPerPush)])
-		l.mu.Unlock()
-		if len(pending) == 0 {
-			l.cfg.OnPush(0, nil)
-			return nil
-		}
-
-		if err := l.pushBatch(ctx, pending); err != nil {
-			return err
-		}
-	}
-}
-
-// pushBatch pushes the records in one commit of the notes ref, and then removes them from the backlog.
-func (l *Log) pushBatch(ctx context.Context, records []Record) error {
-	l.mu.Lock()
+	l.store.Lock()
 	heads := map[string]clusterHead{}
 	for _, record := range records {
 		head := l.spool.Heads[record.Cluster]
 		head.Commit = record.Commit // a report is about the current commit
 		heads[record.Cluster] = head
 	}
-	pending := len(l.spool.Backlog)
-	l.mu.Unlock()
+	l.store.Unlock()
 
 	pushed, err := l.inspectAndAppend(ctx, heads, records)
 	if err != nil {
-		l.cfg.OnPush(pending, err)
-		return fmt.Errorf("%w: %w", ErrDeferred, err)
+		return err
 	}
-	return l.markPushed(pushed)
+
+	// The outbox saves this as it removes the records.
+	l.store.Lock()
+	defer l.store.Unlock()
+	l.spool.markPushed(pushed)
+	return nil
 }
 
 // A pushResult is what the spool must learn from a push.
@@ -118,25 +152,22 @@ func appendRecords(tree Tree, records []Record, heads map[string]clusterHead, by
 	return sent, nil
 }
 
-// markPushed removes the records from the backlog, and remembers the newest one of each cluster.
-func (l *Log) markPushed(pushed pushResult) error {
-	return l.updateSpool(func(s *spool) {
-		// The other fields of a head may have changed during the push.
-		for cluster, next := range pushed.heads {
-			head := s.Heads[cluster]
-			head.Link = next.Link
-			head.Commit = next.Commit
-			head.Signers = next.Signers
-			s.Heads[cluster] = head
-		}
+// markPushed remembers the newest record of each cluster.
+func (s *spool) markPushed(pushed pushResult) {
+	// The other fields of a head may have changed during the push.
+	for cluster, next := range pushed.heads {
+		head := s.Heads[cluster]
+		head.Link = next.Link
+		head.Commit = next.Commit
+		head.Signers = next.Signers
+		s.Heads[cluster] = head
+	}
 
-		for _, stored := range pushed.sent {
-			if stored.Result == Changed {
-				head := s.Heads[stored.Cluster]
-				head.Owned = true
-				s.Heads[stored.Cluster] = head
-			}
-			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == stored.ID })
+	for _, stored := range pushed.sent {
+		if stored.Result == Changed {
+			head := s.Heads[stored.Cluster]
+			head.Owned = true
+			s.Heads[stored.Cluster] = head
 		}
-	})
+	}
 }

@@ -9,9 +9,9 @@ import (
 
 // Identity returns the account, region and VPC in the cluster's newest genuine record. It is zero if no record has them.
 func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
-	l.mu.Lock()
+	l.store.Lock()
 	head := l.spool.Heads[cluster]
-	l.mu.Unlock()
+	l.store.Unlock()
 
 	var identity Identity
 	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
@@ -59,9 +59,9 @@ func findIdentity(tree Tree, cluster string, head clusterHead, own string) (*Ide
 // latest. It includes records that are not pushed yet. It excludes refused changes, repairs, and other work that no commit
 // requested.
 func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
-	l.mu.Lock()
-	all := slices.Clone(l.spool.Backlog) // read first, because a concurrent push moves records from the backlog to the notes
-	l.mu.Unlock()
+	l.store.Lock()
+	all := l.queue.Contents() // read first, because a concurrent push moves records from the backlog to the notes
+	l.store.Unlock()
 
 	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
 		// Walk back from the newest record to the first reconcile of another commit.
@@ -101,9 +101,9 @@ func countChangedResources(records []Record, cluster string, commits []string) i
 
 // LastApplied returns the commit of the cluster's last successful rollout, or "" if there is none.
 func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, err error) {
-	l.mu.Lock()
-	backlog := slices.Clone(l.spool.Backlog)
-	l.mu.Unlock()
+	l.store.Lock()
+	backlog := l.queue.Contents()
+	l.store.Unlock()
 	for _, record := range slices.Backward(backlog) {
 		if record.Result == Succeeded && record.Cluster == cluster {
 			return record.Commit, nil

@@ -2,8 +2,8 @@
 //
 // Every reconcile that changed or refused something leaves one [Record] in the Git notes of the repository whose commit it
 // applied. Records are chained by their hashes, so that editing, deleting or reordering one can be detected. [Trail.Verify]
-// checks the chain, and needs only a clone. Start with [Record]. layout.go describes where records are stored, and [Log] queues
-// and pushes them.
+// checks the chain, and needs only a clone. Start with [Record]. layout.go describes where records are stored, and [Log] is
+// the journal to which the service adds them.
 package audit
 
 import (

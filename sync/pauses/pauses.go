@@ -38,8 +38,6 @@ type Controller interface {
 	Clusters() (clusters map[string]desired.Cluster, commit string)
 	// Requeue queues a reconcile of a cluster.
 	Requeue(ctx context.Context, cluster string)
-	// FlushAuditLog pushes the audit log in the background.
-	FlushAuditLog(ctx context.Context)
 }
 
 // A Watcher polls the pauses of all clusters. All fields are required.
@@ -221,7 +219,7 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 		w.Log.Warn("cannot write a command's record to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
 	}
 
-	w.Controller.FlushAuditLog(ctx)
+	w.Audit.PushSoon()
 	return false
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/web"
@@ -26,7 +27,7 @@ func TestFailingReviewsReachTheNotifierAndTheMetrics(t *testing.T) {
 		log := slog.New(slog.NewTextHandler(&logged, nil))
 		doc := statetest.Document(t, filepath.Join(t.TempDir(), "notifications.json"))
 		exported := metrics.New("")
-		notifier := notify.New(notify.Config{State: doc, Log: log})
+		notifier := notify.New(notify.Config{State: doc, Outbox: outbox.New(), Log: log})
 		p := New(Config{Board: web.NewBoard(t.TempDir(), log), Metrics: exported, Notifier: notifier, Log: log})
 
 		expired := condition.Of(condition.ReviewsStopped, "why", "HTTP 401")

@@ -2,8 +2,8 @@
 //
 // A cluster has an apply status and a drift status (cluster.go), but only on the commits that affect it. Each commit has one
 // roll-up, which summarizes all clusters (rollup.go), and statuses about its manifests and rules (commit.go). The service tells a
-// [Reporter] about each head with [Reporter.SetHead], and about each reconcile with [Reporter.Begin]. An [Outbox] retries what could
-// not be posted.
+// [Reporter] about each head with [Reporter.SetHead], and about each reconcile with [Reporter.Begin]. A [Corrector] restores what
+// another writer has replaced.
 package reporting
 
 import (
@@ -27,7 +27,7 @@ import (
 // postTimeout bounds one write of a status or an audit record, also during a shutdown.
 const postTimeout = 10 * time.Second
 
-// Posted has the statuses that commits have been given. [commitstatus.Spool] implements it.
+// Posted has the statuses that commits have been given. [commitstatus.Sender] implements it.
 type Posted interface {
 	// Pending returns the statuses that are still pending, on all commits.
 	Pending() []commitstatus.Status

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/format"
@@ -28,6 +29,8 @@ type Document struct {
 	dirty bool
 	// damaged is content that could not be decoded, until S3 has a copy of it.
 	damaged []byte
+	// goesFirst is set by [Document.UploadFirst].
+	goesFirst atomic.Bool
 }
 
 // storedDocument is the format of a document in S3.
@@ -98,6 +101,9 @@ func (d *Document) Save(value any) error {
 	return nil
 }
 
+// UploadFirst makes each saved change of this document reach S3 before any later change of an ordinary document.
+func (d *Document) UploadFirst() { d.goesFirst.Store(true) }
+
 // Flush returns once S3 has every saved change of this document and of the other documents of its session.
 func (d *Document) Flush() error { return d.session.Flush() }
 
@@ -141,17 +147,29 @@ func (d *Document) loadAndStamp() error {
 	}
 }
 
-// uploadIfDirty writes the document to S3 if it has changed. A change that is saved during the upload leaves it dirty.
-func (d *Document) uploadIfDirty() error {
-	d.mu.Lock()
-	data := d.data
-	etag := d.etag
-	dirty := d.dirty
-	damaged := d.damaged
-	d.mu.Unlock()
-	if !dirty {
-		return nil
+// A change is the content of a document at one moment, which S3 does not have yet.
+type change struct {
+	doc     *Document
+	data    json.RawMessage
+	etag    string
+	damaged []byte
+}
+
+// listChanges returns the present content of those documents that have changed.
+func listChanges(documents []*Document) (changes []change) {
+	for _, d := range documents {
+		d.mu.Lock()
+		if d.dirty {
+			changes = append(changes, change{doc: d, data: d.data, etag: d.etag, damaged: d.damaged})
+		}
+		d.mu.Unlock()
 	}
+	return changes
+}
+
+// upload writes the change to S3. A later change leaves the document dirty.
+func (c change) upload() error {
+	d, data, etag, damaged := c.doc, c.data, c.etag, c.damaged
 
 	ctx, cancel := d.session.requestContext()
 	defer cancel()

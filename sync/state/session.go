@@ -127,13 +127,22 @@ func (s *Session) uploadAll() error {
 	s.uploadMu.Lock()
 	defer s.uploadMu.Unlock()
 
+	var first, ordinary []*Document
 	s.mu.Lock()
-	documents := slices.Collect(maps.Values(s.documents))
+	for _, doc := range s.documents {
+		if doc.goesFirst.Load() {
+			first = append(first, doc)
+		} else {
+			ordinary = append(ordinary, doc)
+		}
+	}
 	s.mu.Unlock()
 
+	// What is uploaded last is read first. It then has no change that is newer than the others.
+	later := listChanges(ordinary)
 	var err error
-	for _, doc := range documents {
-		if err = doc.uploadIfDirty(); err != nil {
+	for _, change := range slices.Concat(listChanges(first), later) {
+		if err = change.upload(); err != nil {
 			err = fmt.Errorf("save the service's state: %w", err)
 			break
 		}

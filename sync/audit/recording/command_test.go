@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
@@ -61,7 +62,7 @@ func TestTheServiceAuditsACommandThatWasKilled(t *testing.T) {
 
 	// A service starts later.
 	spool := statetest.Document(t, filepath.Join(t.TempDir(), "audit.json"))
-	auditLog := audit.Open(audit.Config{State: spool})
+	auditLog := audit.Open(audit.Config{Outbox: outbox.New(), State: spool})
 	pause, err := store.PauseState(ctx)
 	check(err)
 
@@ -106,7 +107,7 @@ func TestDroppedPausesAreAudited(t *testing.T) {
 	}
 
 	spool := statetest.Document(t, filepath.Join(t.TempDir(), "audit.json"))
-	auditLog := audit.Open(audit.Config{State: spool})
+	auditLog := audit.Open(audit.Config{Outbox: outbox.New(), State: spool})
 	appender := NewAppender(auditLog, nil, slog.New(slog.DiscardHandler))
 	if err := appender.AppendPauses(ctx, store, "ha", strings.Repeat("a", 40), pause.Unaudited[:1]); err != nil {
 		t.Fatal(err)

@@ -6,14 +6,15 @@ package recording
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
@@ -81,16 +82,7 @@ func (w Writer) RecordPush(ctx context.Context, head gitrepo.Commit, result audi
 	})
 }
 
-// Flush pushes the audit records that could not be pushed earlier.
-func (w Writer) Flush(ctx context.Context) {
-	ctx, push := watchdog.Begin(ctx, "audit log")
-	defer push.End()
-
-	w.write(ctx, status.RepositoryName, func(ctx context.Context) error { return w.Recorder.Flush(ctx) })
-}
-
-// write calls write with a timeout, unless the service has no audit log. A failure is only logged, because records that
-// are not pushed now are pushed later.
+// write calls write with a timeout, unless the service has no audit log. A record that is not pushed now is the outbox's to retry.
 func (w Writer) write(ctx context.Context, cluster string, write func(context.Context) error) {
 	if w.Recorder == nil {
 		return
@@ -98,8 +90,7 @@ func (w Writer) write(ctx context.Context, cluster string, write func(context.Co
 
 	limited, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if err := write(limited); err != nil && ctx.Err() == nil {
-		w.Log.Warn("cannot push the audit log; trying again later",
-			"cluster", cluster, "error", err, "code", condition.CodeAuditLogNotPushed)
+	if err := write(limited); err != nil && !errors.Is(err, outbox.ErrDeferred) {
+		w.Log.Warn("cannot save an audit record", "cluster", cluster, "error", err, "code", condition.CodeAuditLogNotPushed)
 	}
 }

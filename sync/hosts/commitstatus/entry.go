@@ -31,14 +31,14 @@ func (e entry) updatedAt() time.Time {
 	return e.LastPosted
 }
 
-// afterPosting returns e updated for a successful post of sent.Queued. e may have changed while the request was in flight.
-func (e entry) afterPosting(sent entry, now time.Time) entry {
+// afterPosting returns e updated for a successful post of sent. e may have changed while the request was in flight.
+func (e entry) afterPosting(sent Status, now time.Time) entry {
 	latest := e.latest()
 
 	if e.Posts == 0 {
 		e.FirstPosted = now
 	}
-	e.Last = *sent.Queued
+	e.Last = sent
 	e.LastPosted = now
 	e.Posts++
 

@@ -7,18 +7,18 @@ import (
 
 func TestStatusesThatKeepFailingHoldUpNoOther(t *testing.T) {
 	p := &failingPoster{err: map[string]error{}}
-	spool := newSpool(t, t.TempDir(), p)
+	sender := newSender(t, t.TempDir(), p)
 	for _, cluster := range []string{"a", "b", "c", "d"} {
 		s := applyStatus(cluster, Success, "converged")
 		p.err[s.Context] = errUnreachable
-		spool.Post(t.Context(), s)
+		sender.Post(t.Context(), s)
 	}
 
 	delete(p.err, "quorate/apply/d")
-	spool.Flush(t.Context())
-	spool.Flush(t.Context())
+	sender.Flush(t.Context())
+	sender.Flush(t.Context())
 
-	if left := spool.Len(); left != 3 {
+	if left := sender.Len(); left != 3 {
 		t.Errorf("%d statuses are queued, want the 3 that fail", left)
 	}
 }
@@ -26,17 +26,17 @@ func TestStatusesThatKeepFailingHoldUpNoOther(t *testing.T) {
 func TestAFailedMergeCheckIsKnownUntilItIsPosted(t *testing.T) {
 	for _, cause := range []error{errUnreachable, ErrRejected} {
 		p := &fakePoster{err: cause}
-		spool := newSpool(t, t.TempDir(), p)
+		sender := newSender(t, t.TempDir(), p)
 		s := Status{Commit: commit, Context: "quorate/plan", State: Failure, MergeCheck: true}
 
-		spool.Post(t.Context(), s)
-		if got := spool.FailedMergeChecks()[commit]; !errors.Is(got, cause) {
+		sender.Post(t.Context(), s)
+		if got := sender.FailedMergeChecks()[commit]; !errors.Is(got, cause) {
 			t.Errorf("the failure is %v, want %v", got, cause)
 		}
 
 		p.err = nil
-		spool.Post(t.Context(), s)
-		if got := spool.FailedMergeChecks(); len(got) > 0 {
+		sender.Post(t.Context(), s)
+		if got := sender.FailedMergeChecks(); len(got) > 0 {
 			t.Errorf("after the post, the failures are %v, want none", got)
 		}
 	}
@@ -44,16 +44,16 @@ func TestAFailedMergeCheckIsKnownUntilItIsPosted(t *testing.T) {
 
 func TestEachNewPipelineGetsItsStatusAtOnceAndOnlyOnce(t *testing.T) {
 	p := &fakePoster{err: ErrTooSoon}
-	spool := newSpool(t, t.TempDir(), p)
+	sender := newSender(t, t.TempDir(), p)
 	s := Status{Commit: commit, Context: "quorate/approvals", State: Pending, Pipeline: Pipeline{MergeRequest: 7}}
-	spool.Post(t.Context(), s)
+	sender.Post(t.Context(), s)
 	p.err = nil
 
 	const runs = throttleTextAfter + 1
 	for run := range int64(runs) {
 		for _, number := range []int{7, 8, 7, 8} {
 			s.Pipeline = Pipeline{MergeRequest: number, ID: run + 1}
-			spool.Post(t.Context(), s)
+			sender.Post(t.Context(), s)
 		}
 	}
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
@@ -126,15 +126,20 @@ quorate/apply/ha: success: converged (2026-03-01T12:00:00Z)
 	}
 }
 
-func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
+func (u upstream) newSender(t *testing.T, box *outbox.Outbox) *commitstatus.Sender {
+	doc := statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json"))
+	return commitstatus.NewSender(commitstatus.Config{State: doc, Next: u.poster(), Outbox: box, RetryInterval: time.Hour})
+}
+
+func TestAQueuedNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 	u := newUpstream(t)
-	p := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
+	p := u.newSender(t, outbox.New())
 	movedDir := u.dir + ".away"
 	if err := os.Rename(u.dir, movedDir); err != nil {
 		t.Fatal(err)
 	}
 	s := u.status("quorate/apply/ha", commitstatus.Success, "converged")
-	if err := p.Post(t.Context(), s); !errors.Is(err, commitstatus.ErrDeferred) || !errors.Is(err, gitrepo.ErrNotFound) {
+	if err := p.Post(t.Context(), s); !errors.Is(err, outbox.ErrDeferred) || !errors.Is(err, gitrepo.ErrNotFound) {
 		t.Fatalf("Post() = %v, want ErrDeferred and ErrNotFound", err)
 	}
 	if err := os.Rename(movedDir, u.dir); err != nil {
@@ -142,23 +147,24 @@ func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 	}
 	post(t, p, s) // not a duplicate, because the first post failed
 	if got := u.note(); got != "quorate/apply/ha: success: converged (2026-03-01T12:00:00Z)\n" {
-		t.Errorf("note = %q, want the spooled status", got)
+		t.Errorf("note = %q, want the queued status", got)
 	}
 }
 
 func TestTheStatusesOfManyClustersShareANotesCommit(t *testing.T) {
 	u := newUpstream(t)
 	synctest.Test(t, func(t *testing.T) {
-		spool := commitstatus.NewSpool(statetest.Document(t, filepath.Join(t.TempDir(), "statuses.json")), u.poster())
-		spool.Window = batch.NewWindow()
+		box := outbox.New()
+		sender := u.newSender(t, box)
 		for _, state := range []commitstatus.State{commitstatus.Pending, commitstatus.Success} {
 			for i := range 300 {
-				post(t, spool, u.status(fmt.Sprint("quorate/apply/c", i), state, "text"))
+				post(t, sender, u.status(fmt.Sprint("quorate/apply/c", i), state, "text"))
 			}
 		}
-		<-spool.Window.Due()
-		if err := spool.Flush(t.Context()); err != nil || len(spool.Pending()) > 0 {
-			t.Fatal(err, spool.Pending())
+		go box.Run(t.Context())
+		time.Sleep(time.Minute)
+		if sender.Len() > 0 || len(sender.Pending()) > 0 {
+			t.Fatal(sender.Len(), sender.Pending())
 		}
 	})
 	if got := strings.Count(u.note(), ": success: "); got != 300 {

@@ -30,7 +30,7 @@ func TestDuplicateStatusIsNotPostedEvenAfterARestart(t *testing.T) {
 		{applyStatus("ha", Success, "converged"), 4},
 		{applyStatus("ha", Pending, "waiting for zone a"), 5},
 	} {
-		if err := newSpool(t, dir, b).Post(t.Context(), s.Status); err != nil {
+		if err := newSender(t, dir, b).Post(t.Context(), s.Status); err != nil {
 			t.Fatal(err)
 		}
 		if b.posts != s.posts {
@@ -44,7 +44,7 @@ func TestFirstStatusDoesNotReplaceAnExistingOne(t *testing.T) {
 	first := applyStatus("ha", Pending, "observing AWS")
 	first.First = true
 	for _, s := range []Status{first, applyStatus("ha", Success, "converged"), first, applyStatus("ha", Success, "converged")} {
-		if err := newSpool(t, dir, b).Post(t.Context(), s); err != nil {
+		if err := newSender(t, dir, b).Post(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -55,12 +55,12 @@ func TestFirstStatusDoesNotReplaceAnExistingOne(t *testing.T) {
 
 func TestFailedPostIsNotRecordedAsPosted(t *testing.T) {
 	b := &fakePoster{err: errUnreachable}
-	spool := newSpool(t, t.TempDir(), b)
-	if err := spool.Post(t.Context(), applyStatus("ha", Success, "converged")); !errors.Is(err, errUnreachable) {
+	sender := newSender(t, t.TempDir(), b)
+	if err := sender.Post(t.Context(), applyStatus("ha", Success, "converged")); !errors.Is(err, errUnreachable) {
 		t.Fatalf("Post() = %v, want errUnreachable", err)
 	}
 	b.err = nil
-	if err := spool.Post(t.Context(), applyStatus("ha", Success, "converged")); err != nil || b.posts != 1 {
+	if err := sender.Post(t.Context(), applyStatus("ha", Success, "converged")); err != nil || b.posts != 1 {
 		t.Errorf("second Post() = %v after %d posts, want success after 1", err, b.posts)
 	}
 }
@@ -69,11 +69,11 @@ func TestFailedPostIsNotRecordedAsPosted(t *testing.T) {
 func TestTextChangesAreThrottledAndTheLastOneIsPosted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &fakePoster{}
-		spool := newSpool(t, t.TempDir(), b)
+		sender := newSender(t, t.TempDir(), b)
 		var last Status
 		for n := range throttleTextAfter + 30 {
 			last = applyStatus("ha", Pending, fmt.Sprintf("waiting %d s for zone a", n))
-			if err := spool.Post(t.Context(), last); err != nil {
+			if err := sender.Post(t.Context(), last); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
@@ -81,13 +81,13 @@ func TestTextChangesAreThrottledAndTheLastOneIsPosted(t *testing.T) {
 		if b.posts != throttleTextAfter+3 { // three of the last thirty are posted, one every minTextInterval
 			t.Errorf("got %d posts, want throttleTextAfter+3", b.posts)
 		}
-		if err := spool.Flush(t.Context()); err != nil {
+		if err := sender.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.shown[last.key()].Description; got != last.Description || spool.Len() != 0 {
-			t.Errorf("shown text = %q with %d statuses queued, want the last text and an empty queue", got, spool.Len())
+		if got := b.shown[last.key()].Description; got != last.Description || sender.Len() != 0 {
+			t.Errorf("shown text = %q with %d statuses queued, want the last text and an empty queue", got, sender.Len())
 		}
-		if err := spool.Post(t.Context(), applyStatus("ha", Success, "converged")); err != nil {
+		if err := sender.Post(t.Context(), applyStatus("ha", Success, "converged")); err != nil {
 			t.Fatal(err)
 		}
 		if got := b.shown[last.key()].State; got != Success {
@@ -129,43 +129,43 @@ func TestOldCommitsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, dir := &fakePoster{}, t.TempDir()
 		for _, cluster := range []string{"old", "new"} {
-			if err := newSpool(t, dir, b).Post(t.Context(), applyStatus(cluster, Success, "converged")); err != nil {
+			if err := newSender(t, dir, b).Post(t.Context(), applyStatus(cluster, Success, "converged")); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(retention + time.Hour)
 		}
-		known := newSpool(t, dir, b).Statuses(applyStatus("new", Success, "").Commit)
+		known := newSender(t, dir, b).Statuses(applyStatus("new", Success, "").Commit)
 		if len(known) != 1 || known[0].Context != "quorate/apply/new" {
 			t.Errorf("Statuses() = %v, want only the new one", known)
 		}
 	})
 }
 
-func TestStatusIsPostedIfTheSpoolFileIsDamaged(t *testing.T) {
+func TestStatusIsPostedIfTheSenderFileIsDamaged(t *testing.T) {
 	b, dir := &fakePoster{}, t.TempDir()
 	s := applyStatus("ha", Success, "converged")
 	if err := os.WriteFile(filepath.Join(dir, "statuses.json"), []byte(`{"last":{"com`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := newSpool(t, dir, b).Post(t.Context(), s); err != nil || b.posts != 1 {
+	if err := newSender(t, dir, b).Post(t.Context(), s); err != nil || b.posts != 1 {
 		t.Errorf("Post() = %v after %d posts, want success after 1", err, b.posts)
 	}
 }
 
 func TestPendingStatusesAreListedAfterARestart(t *testing.T) {
 	dir, b := t.TempDir(), &fakePoster{}
-	spool := newSpool(t, dir, b)
+	sender := newSender(t, dir, b)
 	for _, s := range []Status{applyStatus("one", Pending, "waiting"), applyStatus("two", Pending, "waiting"), applyStatus("two", Success, "done"), applyStatus("three", Failure, "no")} {
-		if err := spool.Post(t.Context(), s); err != nil {
+		if err := sender.Post(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}
 	}
 	b.err = errUnreachable
-	if err := spool.Post(t.Context(), applyStatus("four", Pending, "waiting")); !errors.Is(err, errUnreachable) {
+	if err := sender.Post(t.Context(), applyStatus("four", Pending, "waiting")); !errors.Is(err, errUnreachable) {
 		t.Fatal(err)
 	}
-	for name, spool := range map[string]*Spool{"before": spool, "after": newSpool(t, dir, b)} {
-		if got := spool.Pending(); len(got) != 2 || got[0].Context != "quorate/apply/four" || got[1].Context != "quorate/apply/one" { // four is only queued, but will be posted and then needs a final status too
+	for name, sender := range map[string]*Sender{"before": sender, "after": newSender(t, dir, b)} {
+		if got := sender.Pending(); len(got) != 2 || got[0].Context != "quorate/apply/four" || got[1].Context != "quorate/apply/one" { // four is only queued, but will be posted and then needs a final status too
 			t.Errorf("%s the restart: Pending() = %+v, want the statuses of four and one", name, got)
 		}
 	}

@@ -1,6 +1,6 @@
 // Package commitstatus posts commit statuses, which tell authors what happened to their commits.
 //
-// Start with [Status] and [Poster]. Posters wrap each other. A [Spool] queues what could not be posted yet, drops duplicates
+// Start with [Status] and [Poster]. Posters wrap each other. A [Sender] hands statuses to the outbox, drops duplicates
 // and limits the rate (entry.go). It wraps the destination: a Git host (package host), or the Git notes of a plain repository
 // (notes.go).
 package commitstatus
@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -65,8 +66,7 @@ type Pipeline struct {
 // ErrRejected means that a status will never be accepted, so it must not be retried.
 var ErrRejected = errors.New("the status is not accepted")
 
-// ErrTooSoon means that the text of a pending status cannot be replaced yet. The queue in front of the Git host ([Spool])
-// posts it later.
+// ErrTooSoon means that the text of a pending status cannot be replaced yet. A [Sender] posts it later.
 var ErrTooSoon = errors.New("the pending status was replaced a moment ago")
 
 // Poster publishes a status, replacing any earlier one for the same commit and context. After an error the status may or may
@@ -87,6 +87,8 @@ type key struct {
 	// mergeRequest is set on GitLab, where merge requests with the same head do not share their statuses.
 	mergeRequest int
 }
+
+func (k key) String() string { return k.commit + " " + k.context + " " + strconv.Itoa(k.mergeRequest) }
 
 func (s Status) key() key {
 	return key{commit: s.Commit, context: s.Context, mergeRequest: s.Pipeline.MergeRequest}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/outbox"
 )
 
 const commit = "1111111111111111111111111111111111111111"
@@ -68,8 +69,8 @@ func TestDescriptionsAreCutAtAWord(t *testing.T) {
 }
 
 func TestUnusableStatusesAreRefusedByEveryPoster(t *testing.T) {
-	spool := newSpool(t, t.TempDir(), &fakePoster{})
-	posters := map[string]Poster{"spool": spool, "notes": NewNotes(nil)}
+	sender := newSender(t, t.TempDir(), &fakePoster{})
+	posters := map[string]Poster{"sender": sender, "notes": NewNotes(nil)}
 	for name, invalidate := range map[string]func(*Status){
 		"no context":            func(s *Status) { s.Context = "" },
 		"space in the context":  func(s *Status) { s.Context = "quorate apply" },
@@ -83,7 +84,7 @@ func TestUnusableStatusesAreRefusedByEveryPoster(t *testing.T) {
 			t.Run(name+" to "+kind, func(t *testing.T) {
 				s := applyStatus("ha", Success, "converged")
 				invalidate(&s)
-				if err := poster.Post(t.Context(), s); err == nil || errors.Is(err, ErrDeferred) {
+				if err := poster.Post(t.Context(), s); err == nil || errors.Is(err, outbox.ErrDeferred) {
 					t.Errorf("Post() = %v, want an error that is not ErrDeferred", err)
 				}
 			})

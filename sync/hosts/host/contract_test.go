@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
@@ -139,18 +140,18 @@ func testStatusTransitions(t *testing.T, g fixture) {
 	wantStatus(t, g, other, "pending: waiting: control plane 1/3")
 }
 
-// newSpool wraps the host in a spool, as the service does. The spool keeps its state in dir.
-func newSpool(t *testing.T, h host.Host, dir string) *commitstatus.Spool {
+// newSender wraps the host in a sender, as the service does. The sender keeps its state in dir.
+func newSender(t *testing.T, h host.Host, dir string) *commitstatus.Sender {
 	t.Helper()
-	return commitstatus.NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), h)
+	return commitstatus.NewSender(commitstatus.Config{State: statetest.Document(t, filepath.Join(dir, "statuses.json")), Next: h, Outbox: outbox.New()})
 }
 
 func testDuplicateStatus(t *testing.T, g fixture) {
 	dir := t.TempDir()
 	s := newStatus(t, g, commitstatus.Success, "converged")
-	post(t, newSpool(t, g.open(t), dir), s)
+	post(t, newSender(t, g.open(t), dir), s)
 	before := g.faults().requestCount("POST")
-	p := newSpool(t, g.open(t), dir) // simulates a restart
+	p := newSender(t, g.open(t), dir) // simulates a restart
 	post(t, p, s)
 	post(t, p, s)
 	if after := g.faults().requestCount("POST"); after != before {
@@ -186,16 +187,16 @@ func testRateLimits(t *testing.T, g fixture) {
 
 func testRateLimit(t *testing.T, g fixture, limitName string) {
 	h := g.open(t)
-	spool := newSpool(t, h, t.TempDir())
+	sender := newSender(t, h, t.TempDir())
 	s := newStatus(t, g, commitstatus.Success, "converged")
 	g.faults().rateLimit(limitName)
-	err := spool.Post(t.Context(), s)
+	err := sender.Post(t.Context(), s)
 	var until time.Time
 	limited, ok := errors.AsType[*host.Error](err)
 	if ok {
 		until = limited.Until
 	}
-	if !errors.Is(err, host.ErrRateLimited) || !errors.Is(err, commitstatus.ErrDeferred) || time.Until(until) > 3*time.Second {
+	if !errors.Is(err, host.ErrRateLimited) || !errors.Is(err, outbox.ErrDeferred) || time.Until(until) > 3*time.Second {
 		t.Fatalf("rate limited until %v with error %v, want a deferred rate limit error that ends within 3 s", until, err)
 	}
 	posts := g.faults().requestCount("POST")
@@ -206,7 +207,7 @@ func testRateLimit(t *testing.T, g fixture, limitName string) {
 	} else if err == nil && time.Now().Before(until) {
 		t.Error("PullRequests() succeeded before the rate limit ended")
 	}
-	for err = spool.Flush(t.Context()); err != nil; err = spool.Flush(t.Context()) {
+	for err = sender.Flush(t.Context()); err != nil; err = sender.Flush(t.Context()) {
 		if now := g.faults().requestCount("POST"); now != posts || time.Now().After(until.Add(10*time.Second)) {
 			t.Fatalf("Flush() sent %d requests while rate limited, or still fails 10 s after the limit: %v", now-posts, err)
 		}
@@ -231,12 +232,12 @@ func testOutage(t *testing.T, g fixture) {
 	for name, fail := range map[string]func(){
 		"answers 502": g.faults().badGateway, "breaks connections": g.faults().dropConnections, "does not answer": g.faults().hang,
 	} {
-		spool := newSpool(t, g.open(t), t.TempDir())
+		sender := newSender(t, g.open(t), t.TempDir())
 		s := newStatus(t, g, commitstatus.Success, "converged though it "+name)
 		fail()
 		ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
 		defer cancel()
-		if err := spool.Post(ctx, s); !errors.Is(err, commitstatus.ErrDeferred) {
+		if err := sender.Post(ctx, s); !errors.Is(err, outbox.ErrDeferred) {
 			t.Fatalf("host %s: Post() = %v, want ErrDeferred", name, err)
 		}
 		if g.hasPullRequests() {
@@ -247,7 +248,7 @@ func testOutage(t *testing.T, g fixture) {
 			}
 		}
 		g.faults().clear()
-		if err := spool.Flush(t.Context()); err != nil {
+		if err := sender.Flush(t.Context()); err != nil {
 			t.Fatalf("host %s: Flush() after the outage = %v, want success", name, err)
 		}
 		wantStatus(t, g, s, "success: "+s.Description)
@@ -565,24 +566,24 @@ func testCorrectedStatus(t *testing.T, g fixture) {
 	}
 
 	h := g.open(t)
-	spool := newSpool(t, h, t.TempDir())
+	sender := newSender(t, h, t.TempDir())
 	own := newStatus(t, g, commitstatus.Success, "converged")
 	correct := func() []string {
 		shown, err := h.States(t.Context(), own.Commit)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return spool.Correct(own.Commit, shown)
+		return sender.Correct(own.Commit, shown)
 	}
 
-	post(t, spool, own)
+	post(t, sender, own)
 	if got := correct(); len(got) > 0 {
 		t.Errorf("%q are corrected, although no one has replaced them", got)
 	}
 
 	post(t, h, newStatus(t, g, commitstatus.Error, "AWS refuses"))
 	correct()
-	if err := spool.Flush(t.Context()); err != nil {
+	if err := sender.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got := g.statuses(t, own.Commit)[own.Context]; got != "success: converged" {

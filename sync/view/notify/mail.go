@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/wneessen/go-mail"
+
+	"github.com/quorate/quorate/sync/outbox"
 )
 
 // mailReceiver sends email through one SMTP server.
@@ -107,18 +109,18 @@ func (m mailReceiver) buildMessage(notice Notice) (*mail.Msg, error) {
 func (m mailReceiver) Send(ctx context.Context, notice Notice) error {
 	message, err := m.buildMessage(notice)
 	if err != nil {
-		return fmt.Errorf("email: %w: the sender or a recipient is not valid", ErrRefused) // err would quote the address
+		return fmt.Errorf("email: %w: the sender or a recipient is not valid", outbox.ErrRejected) // err would quote the address
 	}
 
 	client, err := mail.NewClient(m.host, m.options...)
 	if err != nil {
-		return fmt.Errorf("email through %s: %w: the settings of the mail server are not valid: %w", m.host, ErrRefused, err)
+		return fmt.Errorf("email through %s: %w: the settings of the mail server are not valid: %w", m.host, outbox.ErrRejected, err)
 	}
 
 	if err := client.DialAndSendWithContext(ctx, message); err != nil {
 		// Only a reply of 5xx is final (RFC 5321, section 4.2.1). A lost connection has no code.
 		if failed, ok := errors.AsType[*mail.SendError](err); ok && failed.ErrorCode() >= 500 {
-			return fmt.Errorf("email through %s: %w: %w", m.host, ErrRefused, err)
+			return fmt.Errorf("email through %s: %w: %w", m.host, outbox.ErrRejected, err)
 		}
 		return fmt.Errorf("email through %s: %w", m.host, err)
 	}

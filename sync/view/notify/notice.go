@@ -1,7 +1,7 @@
 // Package notify notifies operators when a cluster's status changes, and when a rollout starts or ends.
 //
-// [status.Incidents] decides which changes are worth a notification. A [Notifier] saves that state across restarts, and delivers
-// each notification to the receivers whose [Selector] matches it. receivers.go lists the types of receivers. Their URLs are
+// [status.Incidents] decides which changes are worth a notification. A [Notifier] saves that state across restarts, and queues
+// each notification for the receivers whose [Selector] matches it. receivers.go lists the types of receivers. Their URLs are
 // secrets, and never appear in errors or logs.
 package notify
 

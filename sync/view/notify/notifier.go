@@ -3,14 +3,13 @@ package notify
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
@@ -23,21 +22,17 @@ const (
 	initialBackoff = time.Second
 	maxBackoff     = 5 * time.Minute
 	maxRetryAge    = 24 * time.Hour
-	// sendTimeout limits one attempt. shutdownTimeout limits the final round of deliveries when the service stops.
-	sendTimeout     = 10 * time.Second
-	shutdownTimeout = 10 * time.Second
+	// sendTimeout limits one attempt.
+	sendTimeout = 10 * time.Second
 )
 
 // A Receiver delivers notices to one destination. Its errors contain no secrets.
 type Receiver interface {
 	// Service returns the type of the receiver, such as "slack".
 	Service() string
-	// Send makes one attempt. The error wraps [ErrRefused] if retrying cannot help.
+	// Send makes one attempt. The error wraps [outbox.ErrRejected] if retrying cannot help.
 	Send(ctx context.Context, n Notice) error
 }
-
-// ErrRefused means that a receiver has rejected a notice permanently.
-var ErrRefused = errors.New("refused")
 
 // Config configures a [Notifier].
 type Config struct {
@@ -49,6 +44,8 @@ type Config struct {
 	Environment func(cluster string) (name string, isKnown bool)
 	// State stores each cluster's unresolved problems (its open incidents) and the undelivered notifications across restarts.
 	State *state.Document
+	// Outbox delivers the notices.
+	Outbox *outbox.Outbox
 	// PageURL, if set, returns the URL of the web UI's page for a cluster and a commit.
 	PageURL func(cluster, commit string) string
 	// Rollout, if set, returns the cluster's latest rollout, or a zero record if it has none.
@@ -59,13 +56,15 @@ type Config struct {
 	Log      *slog.Logger
 }
 
-// A Notifier queues and delivers notifications. It is safe for concurrent use, but only one [Notifier.Run] may be active.
+// A Notifier decides who is notified of what, and hands the notices to the outbox. It is safe for concurrent use.
 type Notifier struct {
-	cfg  Config
-	wake chan struct{} // signals Run that a notice was queued
+	cfg Config
 
-	mu    sync.Mutex
+	// store guards cfg.Routes and the fields below.
+	store *outbox.Store
 	saved savedState
+	// queues has the queue of each route, by its [outboxKey].
+	queues map[string]*outbox.Queue[Notice]
 	// warned has the lines whose unknown environments this process has reported, by [Route.Source].
 	warned map[string]bool
 }
@@ -80,13 +79,30 @@ func New(cfg Config) *Notifier {
 		cfg.Environment = func(string) (string, bool) { return "", true }
 	}
 
-	n := &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: loadState(cfg.State), warned: map[string]bool{}}
+	n := &Notifier{cfg: cfg, saved: loadState(cfg.State), queues: map[string]*outbox.Queue[Notice]{}, warned: map[string]bool{}}
+	n.store = outbox.NewStore(cfg.State, n.withQueues)
+
+	n.store.Lock()
+	defer n.store.Unlock()
 	n.currentRoutes()
+	n.saved.Outbox = nil // the queues have taken these notices
 	return n
 }
 
+// withQueues returns the state to save. n.store must be locked.
+func (n *Notifier) withQueues() savedState {
+	saved := n.saved
+	saved.Outbox = map[string][]queuedNotice{}
+	for key, queue := range n.queues {
+		for _, message := range queue.Messages() {
+			saved.Outbox[key] = append(saved.Outbox[key], queuedNotice{Notice: message.Content, Queued: message.Queued})
+		}
+	}
+	return saved
+}
+
 // currentRoutes returns the routes as they are configured now, and drops the queues of all other receivers. A receiver whose address has
-// been rotated keeps its queue. n.mu must be locked.
+// been rotated keeps its queue. n.store must be locked.
 func (n *Notifier) currentRoutes() []Route {
 	if n.cfg.Reread != nil {
 		if routes, hasChanged := n.cfg.Reread(); hasChanged {
@@ -96,19 +112,29 @@ func (n *Notifier) currentRoutes() []Route {
 
 	var keys []string
 	for i, route := range n.cfg.Routes {
-		keys = append(keys, outboxKey(i, route))
+		key := outboxKey(i, route)
+		keys = append(keys, key)
+		if n.queues[key] == nil {
+			n.queues[key] = n.openQueue(key, route.Service())
+		}
 	}
-	maps.DeleteFunc(n.saved.Outbox, func(key string, _ []queuedNotice) bool { return !slices.Contains(keys, key) })
+
+	for key, queue := range n.queues {
+		if !slices.Contains(keys, key) {
+			queue.Close()
+			delete(n.queues, key)
+		}
+	}
 	return n.cfg.Routes
 }
 
 // Observe must be called with every new status of a cluster. It queues a notification for each event that the status reveals,
 // such as a new problem or a recovery, and returns the events. It saves the queue, but does not wait for delivery.
 func (n *Notifier) Observe(s status.Status) []status.Event {
-	halted := n.findHaltedRollout(s)
+	latest := n.findLatestRollout(s)
 
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.store.Lock()
+	defer n.store.Unlock()
 
 	place := n.place(s.Name) // also without an event, so that it is known when the manifests no longer are
 	incidents, wasOpen := n.saved.Clusters[s.Name]
@@ -122,7 +148,7 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 		notice.Commit = s.Commit
 		if event.Kind == status.EventHalted {
 			notice.Commit = cmp.Or(s.Operation.HaltedBy, s.Commit)
-			notice.Rollout = halted
+			notice.Rollout = summarizeHalt(latest, notice.Commit)
 		}
 		notice.URL = n.pageURL(notice)
 		n.enqueueEvent(notice, event.Ends)
@@ -139,8 +165,8 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 
 // ResolveFailures queues a recovery for each failed reconcile that has been notified. See [status.Incidents.ResolveFailures].
 func (n *Notifier) ResolveFailures() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.store.Lock()
+	defer n.store.Unlock()
 
 	for _, cluster := range slices.Sorted(maps.Keys(n.saved.Clusters)) {
 		incidents := n.saved.Clusters[cluster]
@@ -171,8 +197,8 @@ func newNotice(cluster string, place placement, event status.Event) Notice {
 
 // Send queues a notification that does not follow from a change of status, and sets its URL. It does not detect duplicates.
 func (n *Notifier) Send(notice Notice) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.store.Lock()
+	defer n.store.Unlock()
 
 	notice.Placement = n.place(notice.Cluster)
 	notice.URL = n.pageURL(notice)
@@ -205,30 +231,25 @@ func (n *Notifier) pageURL(notice Notice) string {
 	return n.cfg.PageURL(notice.Cluster, notice.Commit)
 }
 
-// findHaltedRollout returns the cluster's rollout if it has halted, and otherwise zero.
-func (n *Notifier) findHaltedRollout(s status.Status) Rollout {
+// findLatestRollout returns the cluster's latest rollout if its status has a halt, and otherwise zero.
+func (n *Notifier) findLatestRollout(s status.Status) rollouts.Record {
 	if !s.Operation.Halted || n.cfg.Rollout == nil {
-		return Rollout{}
+		return rollouts.Record{}
 	}
-
-	record := n.cfg.Rollout(s.Name)
-	if record.State != rollouts.Halted {
-		return Rollout{}
-	}
-	return summarizeRollout(record)
+	return n.cfg.Rollout(s.Name)
 }
 
 // Forget drops the open incidents of a cluster that is no longer managed.
 func (n *Notifier) Forget(cluster string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.store.Lock()
+	defer n.store.Unlock()
 	delete(n.saved.Clusters, cluster)
 	delete(n.saved.Problems, cluster)
 	delete(n.saved.Environments, cluster)
 	n.saveState()
 }
 
-// enqueue adds to the queue of each route the notice that choose returns for it, if any, and wakes Run. n.mu must be locked.
+// enqueue adds to the queue of each route the notice that choose returns for it, if any. n.store must be locked.
 func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {
 	for i, route := range n.currentRoutes() {
 		// A misspelled environment must not silence the one that was meant.
@@ -241,29 +262,15 @@ func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {
 			continue
 		}
 
-		key := outboxKey(i, route)
-		queue := append(n.saved.Outbox[key], queuedNotice{Notice: notice, Queued: time.Now()})
-		if len(queue) > maxQueued {
-			n.cfg.Log.Warn("the notification queue is full; dropping the oldest",
-				"service", route.Service(),
-				"cluster", queue[0].Notice.Cluster,
-				"kind", queue[0].Notice.Kind,
-			)
-			n.cfg.OnResult(route.Service(), false)
-			queue = queue[1:]
-		}
-		n.saved.Outbox[key] = queue
-	}
-
-	select {
-	case n.wake <- struct{}{}:
-	default: // Run has been woken already
+		queue := n.queues[outboxKey(i, route)]
+		queue.Add(outbox.Message[Notice]{Content: notice})
+		queue.Wake()
 	}
 }
 
-// saveState saves the incidents and the queues, and only logs a failure. n.mu must be locked.
+// saveState saves the incidents and the queues, and only logs a failure. n.store must be locked.
 func (n *Notifier) saveState() {
-	if err := n.cfg.State.Save(n.saved); err != nil {
+	if err := n.store.SaveNow(); err != nil {
 		n.cfg.Log.Warn("a restart may send notifications again, or not at all", "error", fmt.Errorf("save what was notified: %w", err))
 	}
 }

@@ -24,6 +24,8 @@ import (
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/outbox"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
@@ -80,10 +82,15 @@ func notifyOnce(t *testing.T, receivers []Receiver, file string, log io.Writer, 
 	for _, r := range statuses {
 		n.Observe(r)
 	}
+	deliverOnce(t, n)
+	return results
+}
+
+// deliverOnce runs an outbox that stops at once, and so makes only its last round.
+func deliverOnce(t *testing.T, n *Notifier) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	n.Run(ctx)
-	return results
+	n.cfg.Outbox.Run(ctx)
 }
 
 func newTestNotifier(t *testing.T, receivers []Receiver, file string, log io.Writer) (*Notifier, *resultRecorder) {
@@ -94,7 +101,7 @@ func newTestNotifier(t *testing.T, receivers []Receiver, file string, log io.Wri
 		routes = append(routes, Route{Receiver: receiver})
 	}
 	n := New(Config{
-		Routes: routes, State: statetest.Document(t, file), OnResult: results.recordResult, Log: slog.New(slog.NewTextHandler(log, nil)),
+		Routes: routes, Outbox: outbox.New(), State: statetest.Document(t, file), OnResult: results.recordResult, Log: slog.New(slog.NewTextHandler(log, nil)),
 		PageURL: func(cluster, commit string) string { return "https://q.example.com/runs/" + cluster + "/" + commit },
 	})
 	return n, results
@@ -167,8 +174,8 @@ func TestSendErrorShowsWhetherToRetry(t *testing.T) {
 		server := httptest.NewServer(in)
 		err := mustParseReceivers(t, "slack "+server.URL+"/T0/B0/hush")[0].Send(t.Context(), Notice{Cluster: ha, Kind: status.EventHalted})
 		server.Close()
-		if err == nil || errors.Is(err, ErrRefused) == retryable || strings.Contains(err.Error(), "hush") || len(in.got) != 1 {
-			t.Errorf("HTTP %d: error %v after %d requests; want 1 request, no secret, and ErrRefused only if it is permanent", code, err, len(in.got))
+		if err == nil || errors.Is(err, outbox.ErrRejected) == retryable || strings.Contains(err.Error(), "hush") || len(in.got) != 1 {
+			t.Errorf("HTTP %d: error %v after %d requests; want 1 request, no secret, and outbox.ErrRejected only if it is permanent", code, err, len(in.got))
 		}
 	}
 }
@@ -205,7 +212,7 @@ func TestReceiverGetsQueuedNoticesInOrderAfterAnOutage(t *testing.T) {
 		"away for a moment":   {3 * time.Second, errUnreachable, []string{"halted", "recovered"}, []string{"away true", "away true"}, 5},
 		"away for the night":  {8 * time.Hour, errUnreachable, []string{"halted", "recovered"}, []string{"away true", "away true"}, 120},
 		"away for days":       {72 * time.Hour, errUnreachable, nil, []string{"away false", "away false"}, 320},
-		"it refuses for good": {72 * time.Hour, ErrRefused, nil, []string{"away false", "away false"}, 2},
+		"it refuses for good": {72 * time.Hour, outbox.ErrRejected, nil, []string{"away false", "away false"}, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			failing := &fakeReceiver{name: "away", downUntil: time.Now().Add(c.outage), err: c.err}
@@ -213,7 +220,7 @@ func TestReceiverGetsQueuedNoticesInOrderAfterAnOutage(t *testing.T) {
 			n, outcomes := newTestNotifier(t, []Receiver{failing, working}, filepath.Join(t.TempDir(), "said.json"), io.Discard)
 			ctx, stop := context.WithCancel(t.Context())
 			var run sync.WaitGroup
-			run.Go(func() { n.Run(ctx) })
+			run.Go(func() { n.cfg.Outbox.Run(ctx) })
 			n.Observe(halted)
 			synctest.Wait()
 			n.Observe(synced)
@@ -239,7 +246,7 @@ func TestReceiverGetsQueuedNoticesInOrderAfterAnOutage(t *testing.T) {
 func TestUnsentNoticesAreSentAfterACrash(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	killed, _ := newTestNotifier(t, []Receiver{&fakeReceiver{}}, file, t.Output())
-	killed.Observe(halted) // Run is never called
+	killed.Observe(halted) // its outbox never runs
 	next := &fakeReceiver{}
 	notifyOnce(t, []Receiver{next}, file, t.Output(), halted)
 	if d := cmp.Diff([]string{"halted"}, next.got); d != "" {
@@ -257,8 +264,9 @@ func TestQueueOfARemovedReceiverIsDropped(t *testing.T) {
 	n, _ := newTestNotifier(t, []Receiver{&fakeReceiver{}, &fakeReceiver{}}, file, t.Output())
 	n.Observe(halted)
 	n, _ = newTestNotifier(t, []Receiver{&fakeReceiver{}}, file, t.Output())
-	if left := n.deliverAll(t.Context()); left {
-		t.Errorf("outbox = %v, want it empty", n.saved.Outbox)
+	deliverOnce(t, n)
+	if left := n.withQueues().Outbox; len(left) > 0 {
+		t.Errorf("outbox = %v, want it empty", left)
 	}
 }
 
@@ -270,11 +278,30 @@ func TestFullQueueDropsOldestNotice(t *testing.T) {
 	for i := range maxQueued + 1 {
 		n.Observe(haltedStatus(fmt.Sprint("cluster-", i)))
 	}
-	if queued := n.saved.Outbox[outboxKey(0, p)]; len(queued) != maxQueued || queued[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
+	if queued := n.withQueues().Outbox[outboxKey(0, p)]; len(queued) != maxQueued || queued[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
 		t.Errorf("%d notices are queued, the first for %s; want a full queue with cluster-0 dropped and logged; log: %s", len(queued), queued[0].Notice.Cluster, log.String())
 	}
 	if diff := cmp.Diff([]string{p.Service() + " false"}, outcomes.all); diff != "" {
 		t.Errorf("reported results (-want +got):\n%s", diff)
+	}
+}
+
+func TestAHaltNamesOnlyTheApproversOfItsCommit(t *testing.T) {
+	for blamed, want := range map[string]string{"latest": "ada", "earlier": ""} {
+		received := &inbox{}
+		n, _ := newTestNotifier(t, []Receiver{received}, filepath.Join(t.TempDir(), "said.json"), t.Output())
+		n.cfg.Rollout = func(string) rollouts.Record {
+			return rollouts.Record{State: rollouts.Halted, Commit: "latest", Approvers: "ada"}
+		}
+
+		s := haltedStatus(ha)
+		s.Operation.HaltedBy = blamed
+		n.Observe(s)
+		deliverOnce(t, n)
+
+		if got := received.notices[0]; got.Commit != blamed || got.Rollout.Approvers != want {
+			t.Errorf("commit %s is notified as approved by %q, want %s and %q", got.Commit, got.Rollout.Approvers, blamed, want)
+		}
 	}
 }
 

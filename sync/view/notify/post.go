@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/outbox"
 )
 
 // httpReceiver posts a JSON payload to a URL. It does not follow redirects.
@@ -42,12 +43,12 @@ func (r httpReceiver) Service() string { return r.service }
 func (r httpReceiver) Send(ctx context.Context, notice Notice) error {
 	data, err := json.Marshal(r.payload(notice))
 	if err != nil {
-		return fmt.Errorf("%w: encode the notification: %w", ErrRefused, err)
+		return fmt.Errorf("%w: encode the notification: %w", outbox.ErrRejected, err)
 	}
 
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url.String(), bytes.NewReader(data))
 	if err != nil {
-		return fmt.Errorf("%w: the receiver's URL is not valid", ErrRefused) // err would quote the URL
+		return fmt.Errorf("%w: the receiver's URL is not valid", outbox.ErrRejected) // err would quote the URL
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "quorate")
@@ -68,7 +69,7 @@ func (r httpReceiver) Send(ctx context.Context, notice Notice) error {
 	if isTemporary {
 		return fmt.Errorf("%s at %s: HTTP %d", r.service, r.url.Host, code)
 	}
-	return fmt.Errorf("%s at %s: %w with HTTP %d", r.service, r.url.Host, ErrRefused, code)
+	return fmt.Errorf("%s at %s: %w with HTTP %d", r.service, r.url.Host, outbox.ErrRejected, code)
 }
 
 // slackPayload returns the payload for a Slack incoming webhook. See

@@ -40,6 +40,19 @@ func summarizeRollout(record rollouts.Record) Rollout {
 	}
 }
 
+// summarizeHalt returns a rollout for the notice of a halt that names commit, or zero if the rollout has not halted.
+func summarizeHalt(record rollouts.Record, commit string) Rollout {
+	if record.State != rollouts.Halted {
+		return Rollout{}
+	}
+
+	// A commit that arrives during the halt has a record too. Its approvers have not approved what has failed.
+	if record.Commit != commit {
+		record.PullRequest, record.Approvers = rollouts.PullRequest{}, ""
+	}
+	return summarizeRollout(record)
+}
+
 // SendRolloutStart queues the notification that a rollout has [Started]. It does not detect duplicates.
 func (n *Notifier) SendRolloutStart(record rollouts.Record) {
 	n.Send(newRolloutNotice(record, Started, describeStart(record)))

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// place returns the environment of a cluster, or its last known one, and saves a change. n.mu must be locked.
+// place returns the environment of a cluster, or its last known one, and saves a change. n.store must be locked.
 func (n *Notifier) place(cluster string) placement {
 	if !isCluster(cluster) {
 		return placement{}
@@ -30,13 +30,13 @@ func (n *Notifier) place(cluster string) placement {
 	return placement{Environment: current}
 }
 
-// enqueueSelected queues a notice for the receivers that select it. n.mu must be locked.
+// enqueueSelected queues a notice for the receivers that select it. n.store must be locked.
 func (n *Notifier) enqueueSelected(notice Notice) {
 	n.enqueue(func(route Route) (Notice, bool) { return notice, route.Selector.selects(notice) })
 }
 
 // enqueueEvent queues a problem for the receivers that select it, or a recovery for those that got a problem that it ends. ends is
-// [status.Event.Ends]. n.mu must be locked.
+// [status.Event.Ends]. n.store must be locked.
 func (n *Notifier) enqueueEvent(notice Notice, ends []Kind) {
 	problems := n.saved.Problems[notice.Cluster]
 	if notice.Kind != status.EventRecovered {
@@ -71,8 +71,8 @@ func adaptRecovery(recovery Notice, ends []Kind, problems []Notice, selector Sel
 // CheckEnvironments logs each line that selects an environment which is not among the names in quorate.yaml, and tells its receiver once.
 // That receiver then gets all environments. The service goes on, or a commit could keep it from starting.
 func (n *Notifier) CheckEnvironments(commit string, names []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.store.Lock()
+	defer n.store.Unlock()
 
 	for _, route := range n.currentRoutes() {
 		unknown := slices.IndexFunc(route.Selector.Environments, func(name string) bool { return !slices.Contains(names, name) })

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
@@ -65,6 +66,7 @@ func newRoutingFixture(t *testing.T, selectors string) *routingFixture {
 func (f *routingFixture) act(action func(*Notifier)) {
 	n := New(Config{
 		Routes: []Route{f.route},
+		Outbox: outbox.New(),
 		State:  statetest.Document(f.t, f.file),
 		Log:    slog.New(slog.DiscardHandler),
 		Environment: func(cluster string) (string, bool) {
@@ -73,7 +75,7 @@ func (f *routingFixture) act(action func(*Notifier)) {
 		},
 	})
 	action(n)
-	n.deliverAll(f.t.Context())
+	deliverOnce(f.t, n)
 }
 
 // show lets a cluster have a status for longer than any delay.
