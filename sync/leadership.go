@@ -190,11 +190,8 @@ func (s *Service) showStandby(reason string) {
 	s.metrics.SetLeader(false)
 }
 
-// showLeading shows in the metrics that this service leads, and loads the earlier reconciles into the UI.
+// showLeading shows in the metrics that this service leads.
 func (s *Service) showLeading(r *repository) {
 	s.metrics.SetLeader(true)
 	s.metrics.SetSpool(r.statuses)
-	if err := s.board.Open(); err != nil {
-		s.log.Warn("cannot load earlier reconciles into the web UI", "error", err)
-	}
 }

@@ -163,14 +163,6 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 	return s.reconciler.Run(ctx, req)
 }
 
-// onPlan shows a plan with changes in the UI, and calls the listener.
-func (s *Service) onPlan(p planning.Planned) {
-	if len(p.Plan.Changes) > 0 {
-		s.board.SetPlan(p.Render())
-	}
-	s.cfg.Listeners.OnPlan(p)
-}
-
 // onStep shows the outcome of one step of a plan in the UI and logs it. Only finished steps are logged above debug level, because
 // waits are logged once, at the end of the reconcile.
 func (s *Service) onStep(cluster string, outcome apply.Outcome) {

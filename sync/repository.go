@@ -244,6 +244,10 @@ func (r *repository) openAuditLog(retry time.Duration) (*audit.Log, error) {
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
+		Read: func(ctx context.Context, read func(audit.Tree) error) error {
+			return r.git.ReadNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return read(n) })
+		},
+		OnChange: r.service.board.Refresh,
 		OnPush:   func(pending int, err error) { r.publisher.SetAuditPush(pending, err) },
 		OnReport: func(report audit.Record) { r.publisher.SendAuditReport(report) },
 	}), nil
@@ -252,14 +256,12 @@ func (r *repository) openAuditLog(retry time.Duration) (*audit.Log, error) {
 // writesAuditLog reports whether this service writes the audit log. One that only plans or monitors has nothing to record.
 func (s *Service) writesAuditLog() bool { return !s.cfg.PlanOnly && !s.elector.OnlyMonitors() }
 
-// newAuditRecorder returns a recorder that writes to the audit log and to the UI, or nil if the service writes no audit log.
+// newAuditRecorder returns the recorder of reconciles, or nil if the service writes no audit log.
 func (r *repository) newAuditRecorder() audit.Recorder {
 	if !r.service.writesAuditLog() {
 		return nil
 	}
-
-	subjectOf := func(commit string) string { return r.describeCommit(commit).Subject }
-	return recording.WithRollouts(r.service.board.WrapRecorder(r.audit.Log, subjectOf), r.rollouts.Tracker)
+	return recording.WithRollouts(r.audit.Log, r.rollouts.Tracker)
 }
 
 // openPullRequests opens the records of rollouts and the reviews of pull requests. They need each other: a rollout names the reviewers

@@ -68,7 +68,7 @@ func New(cfg Config) (*Service, error) {
 	s := &Service{
 		log:     cfg.Log,
 		health:  web.NewHealth(cfg.StateDir),
-		board:   web.NewBoard(filepath.Join(cfg.StateDir, "runs"), cfg.Log),
+		board:   web.NewBoard(),
 		plans:   web.NewPlans(filepath.Join(cfg.StateDir, "plans"), cfg.Log),
 		metrics: metrics.New(cfg.Version),
 
@@ -140,7 +140,7 @@ func (s *Service) newReconciler(backend reconcile.Backend) (*reconcile.Reconcile
 		Backend:  backend,
 		PlanOnly: s.cfg.PlanOnly,
 		CacheDir: s.cfg.StateDir,
-		OnPlan:   s.onPlan,
+		OnPlan:   s.cfg.Listeners.OnPlan,
 		OnStep:   s.onStep,
 		Log:      s.log,
 		Now:      s.access.Now,
@@ -256,6 +256,10 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 
 	s.repo.Store(repo)
 	defer s.repo.Store(nil)
+	if !s.cfg.PlanOnly {
+		s.board.SetJournal(repo.audit.Log)
+		defer s.board.SetJournal(web.NoJournal{})
+	}
 
 	if s.elector.OnlyMonitors() {
 		_, why := s.elector.Lease()

@@ -46,7 +46,7 @@ https://github.com/quorate/quorate/blob/main/docs/reference/audit-log.md`, exitF
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				trail, _, _ := readAuditLog(opts.repo) // without notes, the manifests still provide names
-				clusters = append(listClusterNames(cmd.Context(), []string{opts.repo}), recordedClusters(trail)...)
+				clusters = append(listClusterNames(cmd.Context(), []string{opts.repo}), trail.Clusters()...)
 			}
 			slices.Sort(clusters)
 			return slices.Compact(clusters), cobra.ShellCompDirectiveNoFileComp
@@ -139,7 +139,7 @@ func (o *historyOptions) readTrail() (audit.Trail, error) {
 		return audit.Trail{}, err
 	}
 
-	recorded := recordedClusters(trail)
+	recorded := trail.Clusters()
 	if o.cluster == "" || o.cluster == status.RepositoryName || slices.Contains(recorded, o.cluster) {
 		return trail, nil
 	}
@@ -170,15 +170,6 @@ func readAuditLog(dir string) (audit.Trail, *gitrepo.Archive, error) {
 		return audit.Trail{}, nil, fmt.Errorf("read the audit log in %s: %w", dir, err)
 	}
 	return trail, archive, nil
-}
-
-// recordedClusters returns the sorted names of the clusters that have a record in the audit log.
-func recordedClusters(trail audit.Trail) (names []string) {
-	for _, r := range trail.Records() {
-		names = append(names, r.Cluster)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // parseSince parses --since: a duration before now, a date in the local time zone, or an RFC 3339 time. It returns the zero

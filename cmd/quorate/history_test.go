@@ -107,9 +107,12 @@ func TestHistoryShowsWhoMadeAFieldAndWhatHasNoCommit(t *testing.T) {
 		"    incomplete: a field has no commit",
 		"      Cluster spec.sshAccess: added 0.0.0.0/0",
 	}
-	const headLines = 2
-	if d := cmp.Diff(want, listDetails(audit.Entry{Record: record})[headLines:]); d != "" {
-		t.Errorf("listDetails() (-want +got):\n%s", d)
+	var out strings.Builder
+	printEntry(&out, audit.Entry{Record: record})
+
+	const headLines = 3
+	if d := cmp.Diff(want, strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")[headLines:]); d != "" {
+		t.Errorf("printEntry() (-want +got):\n%s", d)
 	}
 }
 

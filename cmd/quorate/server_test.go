@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -26,7 +25,7 @@ func serveUI(t *testing.T) (url string, actions chan string) {
 	s := status.Status{Name: "ha.example.com", Sync: status.Synced}
 	s.Groups = []status.GroupProgress{{Name: "nodes", Wanted: 3, UpToDate: new(1)}}
 
-	board := web.NewBoard(t.TempDir(), slog.New(slog.DiscardHandler))
+	board := web.NewBoard()
 	board.SetHead(web.Commit{}, nil, s.Name)
 	board.SetStatus(s, web.Commit{}, web.Commit{})
 	board.SetReviewFailure(condition.Of(condition.ReviewsStopped, "why", "the token has expired"))
@@ -140,7 +139,7 @@ func TestResumeReturnsOnceTheStatusHasFollowed(t *testing.T) {
 		"the annotation still pauses it": {next: pausedFor("freeze"), wantErr: "still paused by the annotation"},
 	} {
 		t.Run(title, func(t *testing.T) {
-			board := web.NewBoard(t.TempDir(), slog.New(slog.DiscardHandler))
+			board := web.NewBoard()
 			board.SetHead(web.Commit{}, nil, name)
 			board.SetStatus(pausedFor(pause.String()), web.Commit{}, web.Commit{})
 			board.SetPause(name, pause)

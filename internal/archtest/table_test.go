@@ -495,7 +495,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/audit/recording": {
 		[]string{
-			"apply", "apply/input", "desired", "internal/awsapi", "internal/condition", "internal/printable", "internal/redact",
+			"apply", "apply/input", "desired", "diff", "internal/awsapi", "internal/condition", "internal/printable", "internal/redact",
 			"internal/topology", "internal/watchdog", "sync/audit", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/reconcile", "sync/reconcile/drift", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/schedule",
 			"sync/outbox", "sync/state", "sync/status",
@@ -513,6 +513,10 @@ var importRules = map[string]importRule{
 			"actual", "actual/health", "desired", "diff", "internal/condition", "internal/etcdstatus", "internal/kube",
 			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext",
 		},
+		viewReason,
+	},
+	"sync/view/historytext": {
+		[]string{"diff", "internal/condition", "internal/printable", "sync/audit", "sync/git/changelog", "sync/rollouts"},
 		viewReason,
 	},
 	"sync/view/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status"}, viewReason},
@@ -536,9 +540,9 @@ var importRules = map[string]importRule{
 	},
 	"sync/view/web": {
 		[]string{
-			"actual/health", "diff", "diff/render", "internal/condition", "internal/durable", "internal/netutil", "internal/printable",
+			"actual/health", "diff/render", "internal/condition", "internal/durable", "internal/netutil", "internal/printable",
 			"internal/watchdog", "internal/zoneloss", "sync/audit", "sync/backups", "sync/git/manifests", "sync/hosts/commitstatus",
-			"sync/rollouts", "sync/rules", "sync/state", "sync/status",
+			"sync/git/changelog", "sync/rollouts", "sync/rules", "sync/state", "sync/status", "sync/view/historytext",
 		},
 		"it shows statuses and the plans of pull requests, and page views must never cause AWS calls",
 	},

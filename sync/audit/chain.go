@@ -36,24 +36,38 @@ func readLatestRecord(tree Tree, cluster string) (hashedRecord, error) {
 	return hashedRecord{}, nil
 }
 
-// readNewestFirst yields the cluster's records in descending order of their numbers. It skips files that are not named like a
-// record, which Verify reports.
+// readNewestFirst yields the cluster's records in descending order of their numbers.
 func readNewestFirst(tree Tree, cluster string) iter.Seq2[hashedRecord, error] {
 	return func(yield func(hashedRecord, error) bool) {
+		for file, err := range listNewestFirst(tree, cluster) {
+			if err != nil {
+				yield(hashedRecord{}, err)
+				return
+			}
+			if !yield(readRecord(tree, file)) {
+				return
+			}
+		}
+	}
+}
+
+// listNewestFirst yields the paths of those records. It skips files that are not named like a record, which Verify reports.
+func listNewestFirst(tree Tree, cluster string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
 		folders, err := listHighestFirst(tree, path.Join(recordsDir, cluster))
 		if err != nil {
-			yield(hashedRecord{}, err)
+			yield("", err)
 			return
 		}
 
 		for _, folder := range slices.DeleteFunc(folders, isStrayFolder) {
 			files, err := listHighestFirst(tree, folder)
 			if err != nil {
-				yield(hashedRecord{}, err)
+				yield("", err)
 				return
 			}
 			for _, file := range files {
-				if isRecordPath(file) && !yield(readRecord(tree, file)) {
+				if isRecordPath(file) && !yield(file, nil) {
 					return
 				}
 			}

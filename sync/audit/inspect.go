@@ -159,7 +159,10 @@ func (l *Log) Inspect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return l.updateSpool(func(s *spool) { s.markPushed(pushed) })
+	return l.updateSpool(func(s *spool) {
+		s.markPushed(pushed)
+		l.views.forgetNotes()
+	})
 }
 
 // Release says that a cluster's manifests have left this service. Records of other services are then expected, until this one

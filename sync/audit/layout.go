@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -134,6 +135,17 @@ func (t Trail) Records() []Record {
 		return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Sequence, b.Sequence))
 	})
 	return all
+}
+
+// Clusters returns the sorted names of the clusters that have a record.
+func (t Trail) Clusters() []string {
+	clusters := map[string]bool{}
+	for name := range t.Files {
+		if cluster, _, isRecord := parseRecordPath(name); isRecord {
+			clusters[cluster] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(clusters))
 }
 
 // Heads returns the sequence number and hash of each cluster's newest record, sorted by cluster. An operator who stores them

@@ -34,6 +34,8 @@ type Config struct {
 	// Write atomically updates the audit log's Git notes ref on the remote. It may call change several times.
 	// gitrepo.Repo.WriteNotes implements it.
 	Write func(ctx context.Context, change func(Tree) error) error
+	// Read is like Write, but only reads what the last Write has seen, without a request. [Log.History] needs it.
+	Read func(ctx context.Context, read func(Tree) error) error
 	// Outbox pushes the records. It retries every RetryInterval, unless IsHeld is set and returns true.
 	Outbox        *outbox.Outbox
 	RetryInterval time.Duration
@@ -46,6 +48,8 @@ type Config struct {
 	OnReport func(Record)
 	// OnPush, if set, is called after each attempt to push, with its error and the number of records that it could not push.
 	OnPush func(pending int, err error)
+	// OnChange, if set, is called when [Log.History] or [Log.Running] may have another result.
+	OnChange func()
 	// Log reports records that were dropped; nil means slog's default.
 	Log *slog.Logger
 }
@@ -56,10 +60,11 @@ type Log struct {
 	cfg    Config
 	signer signer
 
-	// store guards spool and queue.
+	// store guards spool, queue and views.
 	store *outbox.Store
 	spool spool
 	queue *outbox.Queue[Record]
+	views views
 
 	pushMu netutil.Mutex // one push or inspection at a time
 }
@@ -74,9 +79,13 @@ func Open(cfg Config) *Log {
 	if cfg.OnPush == nil {
 		cfg.OnPush = func(int, error) {}
 	}
+	if cfg.OnChange == nil {
+		cfg.OnChange = func() {}
+	}
 
 	l := &Log{
 		cfg:   cfg,
+		views: newViews(),
 		spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}},
 	}
 	state.Load(cfg.State, &l.spool)
@@ -124,6 +133,8 @@ func wrapSpoolError(err error) error {
 
 // updateSpool applies change, and saves the result without waiting for S3.
 func (l *Log) updateSpool(change func(*spool)) error {
+	defer l.cfg.OnChange()
+
 	l.store.Lock()
 	defer l.store.Unlock()
 
@@ -310,6 +321,7 @@ type clusterHead struct {
 // beyond maxBacklogSteps. The store must be locked.
 func (l *Log) enqueue(r Record) {
 	l.queue.Add(outbox.Message[Record]{ID: r.ID, Content: r})
+	l.views.revisions[r.Cluster]++
 
 	backlog := l.queue.Messages()
 	slices.SortFunc(backlog, func(x, y *outbox.Message[Record]) int {

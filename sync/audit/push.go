@@ -94,8 +94,13 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 
 	// The outbox saves this as it removes the records.
 	l.store.Lock()
-	defer l.store.Unlock()
 	l.spool.markPushed(pushed)
+	for cluster := range heads {
+		l.views.revisions[cluster]++
+	}
+	l.store.Unlock()
+
+	l.cfg.OnChange()
 	return nil
 }
 

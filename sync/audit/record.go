@@ -99,6 +99,9 @@ type Record struct {
 	// Manifest and Plan are hexadecimal digests of the manifests and of the plan's changes.
 	Manifest string `json:"manifestDigest,omitempty"`
 	Plan     string `json:"planDigest,omitempty"`
+	// PlanSummary counts the planned changes, as in "12 create, 3 roll". Risk says how disruptive they are, as in "rolling".
+	PlanSummary string `json:"plan,omitempty"`
+	Risk        string `json:"risk,omitempty"`
 
 	// Identity is where the cluster was observed. If it is nil, it is copied from the previous record when this one is pushed.
 	Identity *Identity `json:"identity,omitempty"`
@@ -161,6 +164,8 @@ type Step struct {
 	Began        time.Time `json:"began,omitzero"`
 	Milliseconds int64     `json:"milliseconds,omitempty"`
 	Quorum       *Quorum   `json:"quorum,omitempty"`
+	// OrderReason explains the step's position in the plan.
+	OrderReason string `json:"why,omitempty"`
 	// Requests are the mutating AWS requests of the step, up to a limit. MoreRequests counts the rest.
 	Requests     []Request `json:"requests,omitempty"`
 	MoreRequests int       `json:"requestsOmitted,omitempty"`
@@ -208,6 +213,7 @@ func (r Record) normalize() Record {
 
 	texts := []*string{
 		&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.PreflightOverridden, &r.Trigger, &r.Reason, &r.Version, &r.Holder,
+		&r.PlanSummary,
 	}
 	for _, text := range texts {
 		*text = shortenText(*text)
@@ -229,6 +235,7 @@ func (r Record) normalize() Record {
 		step.Ref = shortenText(step.Ref)
 		step.Reason = shortenText(step.Reason)
 		step.Zone = shortenText(step.Zone)
+		step.OrderReason = shortenText(step.OrderReason)
 		step.Began = truncateToMillis(step.Began)
 		r.Steps = append(r.Steps, step)
 	}
@@ -270,6 +277,8 @@ func (r Record) fingerprint() string {
 	r.Previous = ""
 	r.After = nil
 	r.Trigger = ""
+	r.PlanSummary = "" // the digest stands for the plan
+	r.Risk = ""
 	r.Began = time.Time{}
 	r.Ended = time.Time{}
 	r.Version = ""
@@ -281,6 +290,7 @@ func (r Record) fingerprint() string {
 		step := &r.Steps[i]
 		step.Began = time.Time{}
 		step.Milliseconds = 0
+		step.OrderReason = ""
 		step.Requests = nil
 		step.MoreRequests = 0
 	}

@@ -126,7 +126,12 @@ func (e *Entry) addRecord(record Record) {
 			commits = record.Commits
 		}
 
+		// The reconcile's own commit is the head of the branch, which may be another author's.
 		first := e.Reconciles[0]
+		if len(commits) > 0 {
+			first.Commit = commits[len(commits)-1].Hash
+		}
+
 		e.Record = Record{
 			Format:      record.Format,
 			ID:          record.Rollout,

@@ -28,7 +28,7 @@ func TestFailingReviewsReachTheNotifierAndTheMetrics(t *testing.T) {
 		doc := statetest.Document(t, filepath.Join(t.TempDir(), "notifications.json"))
 		exported := metrics.New("")
 		notifier := notify.New(notify.Config{State: doc, Outbox: outbox.New(), Log: log})
-		p := New(Config{Board: web.NewBoard(t.TempDir(), log), Metrics: exported, Notifier: notifier, Log: log})
+		p := New(Config{Board: web.NewBoard(), Metrics: exported, Notifier: notifier, Log: log})
 
 		expired := condition.Of(condition.ReviewsStopped, "why", "HTTP 401")
 		p.SetReviewHealth(t.Context(), expired)

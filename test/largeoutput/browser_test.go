@@ -21,10 +21,7 @@ func TestThePageOfALargeClusterStaysShort(t *testing.T) {
 
 	log := slog.New(slog.DiscardHandler)
 	head := web.Commit{Hash: "9f2c41d07be35a6c8841f0d2b97c6e13a5508d4f", Subject: "Move to m6i", Author: "Ada"}
-	board := web.NewBoard(t.TempDir(), log)
-	if err := board.Open(); err != nil {
-		t.Fatal(err)
-	}
+	board := web.NewBoard()
 	board.SetHead(head, map[string]manifests.Unit{clusterName: {Clusters: []desired.Cluster{{Name: clusterName}}}})
 
 	site := httptest.NewServer(web.Handler(web.Config{

@@ -128,7 +128,7 @@ func (a *Appender) ReleaseCluster(cluster string) {
 const auditInspectionInterval = 5 * time.Minute
 
 // Watch inspects the audit log until ctx ends, unless another service has taken over. Each push does so too, but a cluster may have
-// none for months.
+// none for months. It also fetches the log for its readers.
 func (a *Appender) Watch(ctx context.Context, isDeposed func(context.Context) bool) {
 	inspect := func(ctx context.Context) {
 		if !a.isEnabled() || isDeposed(ctx) {
@@ -138,12 +138,19 @@ func (a *Appender) Watch(ctx context.Context, isDeposed func(context.Context) bo
 			a.log.Warn("cannot check the audit log; trying again later", "error", err)
 		}
 	}
+	fetch := func(ctx context.Context) {
+		if err := a.Fetch(ctx); err != nil {
+			a.log.Debug("cannot fetch the audit log for the UI", "error", err)
+		}
+	}
 
 	tick := time.Tick(auditInspectionInterval)
 	for {
 		select {
 		case <-tick:
 			watchdog.Do(ctx, "audit log", inspect)
+		case <-a.FetchWanted():
+			watchdog.Do(ctx, "audit log", fetch)
 		case <-ctx.Done():
 			return
 		}

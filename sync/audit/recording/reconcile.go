@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/redact"
@@ -20,7 +21,6 @@ import (
 // NewStartRecord returns the audit record of a reconcile that is about to apply its plan.
 func NewStartRecord(result reconcile.Result, commit string) audit.Record {
 	record := audit.Record{Began: result.Planned.At}
-	fillRecord(result, &record, result.Planned.Cluster, commit, "")
 	if result.Mode.AppliesPlan() {
 		record.Drift = listCorrectedDrift(result, func(topology.Ref) bool { return true })
 	}
@@ -33,13 +33,15 @@ func NewStartRecord(result reconcile.Result, commit string) audit.Record {
 			Zone:   step.Zone,
 		})
 	}
+
+	fillRecord(result, &record, result.Planned.Cluster, commit, "")
 	return record
 }
 
 // maxAuditedOverrides is how many overridden preflight checks a record names.
 const maxAuditedOverrides = 3
 
-// fillRecord sets the fields of an audit record that do not depend on the outcome of the reconcile.
+// fillRecord sets the fields of an audit record that do not depend on the outcome of the reconcile. Its steps must be set.
 func fillRecord(result reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
 	change := result.Status.Reconcile.Change
 	record.Maintenance = change.Maintenance
@@ -56,6 +58,23 @@ func fillRecord(result reconcile.Result, record *audit.Record, c desired.Cluster
 	record.Identity = auditedIdentity(result)
 	record.PreflightOverridden = printable.JoinFirst(result.Planned.Overridden, maxAuditedOverrides, "; ")
 	record.Override = result.Override
+	if len(result.Planned.Plan.Changes) == 0 {
+		return
+	}
+
+	plan := result.Planned.Render()
+	record.PlanSummary = plan.Summary()
+	if plan.Risk != diff.RiskNothing {
+		record.Risk = plan.Risk.String()
+	}
+
+	orderReasons := map[string]string{}
+	for _, line := range plan.Lines {
+		orderReasons[line.Change.Ref.String()] = line.OrderReason
+	}
+	for i, step := range record.Steps {
+		record.Steps[i].OrderReason = orderReasons[step.Ref]
+	}
 }
 
 // auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity while it is being

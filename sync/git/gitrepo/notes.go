@@ -80,6 +80,25 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 	}
 }
 
+// ReadNotes calls read with a notes ref as the last [Repo.WriteNotes] has seen it, without a request. read must not change it.
+func (r *Repo) ReadNotes(ctx context.Context, ref string, read func(*Notes) error) error {
+	if err := r.notes.mu.LockContext(ctx); err != nil {
+		return fmt.Errorf("wait for a push of %s: %w", ref, err)
+	}
+	defer r.notes.mu.Unlock()
+
+	if err := r.notes.prepare(); err != nil {
+		return err
+	}
+
+	notes, err := notesAt(r.notes.store, r.notes.localRef(plumbing.ReferenceName(ref)))
+	if err == nil {
+		err = read(notes)
+	}
+	r.notes.markIfCorrupt(err)
+	return err
+}
+
 // writeNotesOnce fetches the notes ref, applies change, and pushes the result as one commit unless nothing changed. It returns
 // errConcurrentUpdate if another writer moved the ref meanwhile.
 func (m *notesMirror) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {

@@ -17,15 +17,14 @@ import (
 // The test requests every path of the OpenAPI document, whose schemas forbid undocumented fields.
 func TestAPIResponsesMatchTheOpenAPIDocument(t *testing.T) {
 	b, savedPlans := boardWithEnvironments(t), newTestPlans(t, planPage())
-	b.SetPlan(twoZonePlan().Render())
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Begin(startedRecord()))
+	must(t, b.auditLog().Begin(startedRecord()))
 	h := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: b, Plans: savedPlans, Metrics: http.NotFoundHandler()})
 	doc, err := openapi3.NewLoader().LoadFromData(get(t, handler, "/api/openapi.yaml").Body.Bytes())
 	must(t, err, doc.Validate(t.Context()))
 	router, err := gorillamux.NewRouter(doc)
 	must(t, err)
-	placeholders := strings.NewReplacer("{cluster}", ha, "{commit}", commit, "{id}", b.store.finishedRuns(ha, 1)[0].Record.ID)
+	placeholders := strings.NewReplacer("{cluster}", ha, "{commit}", commit, "{id}", b.newestID(t))
 	for path := range doc.Paths.Map() {
 		if path == "/events" {
 			continue // an endless stream

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"log/slog"
 	"maps"
 	"reflect"
 	"slices"
@@ -9,9 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rollouts"
@@ -20,15 +17,13 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// A Board stores the status of each cluster and its running and recent reconciles, for the UI. It is safe for concurrent use.
+// A Board stores the status of each cluster, for the UI. It is safe for concurrent use.
 type Board struct {
-	store runStore
-	log   *slog.Logger
-	now   func() time.Time
+	now func() time.Time
 
 	mu       sync.Mutex
-	planned  map[string]Run // plan of the current reconcile, by cluster
-	running  map[string]Run
+	journal  Journal
+	steps    map[string]liveSteps // by cluster
 	statuses map[string]Cluster
 	pauses   map[string]*state.Pause
 	checks   map[string]Check
@@ -59,16 +54,13 @@ func (h Head) Warnings() []*Warning {
 	return slices.DeleteFunc([]*Warning{h.Warning, h.ReviewWarning}, func(w *Warning) bool { return w == nil })
 }
 
-// NewBoard returns an empty board that stores the records of reconciles (runs) in dir. It does no I/O; call [Board.Open]
-// before use.
-func NewBoard(dir string, log *slog.Logger) *Board {
+// NewBoard returns an empty board.
+func NewBoard() *Board {
 	return &Board{
-		store:    runStore{dir: dir},
-		log:      log,
 		now:      time.Now,
 		changed:  make(chan struct{}),
-		planned:  map[string]Run{},
-		running:  map[string]Run{},
+		journal:  NoJournal{},
+		steps:    map[string]liveSteps{},
 		statuses: map[string]Cluster{},
 		pauses:   map[string]*state.Pause{},
 		checks:   map[string]Check{},
@@ -77,10 +69,6 @@ func NewBoard(dir string, log *slog.Logger) *Board {
 		backups:  map[string][]backups.Summary{},
 	}
 }
-
-// Open prepares the runs that an earlier process stored, and marks its unfinished ones as interrupted. That process must have
-// exited.
-func (b *Board) Open() error { return b.store.open() }
 
 // notifyChangeLocked wakes all event streams. Call it after every change, with b.mu locked.
 func (b *Board) notifyChangeLocked() {
@@ -93,26 +81,6 @@ func (b *Board) nextChange() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.changed
-}
-
-// SetPlan stores the plan of a reconcile. Call it before the first step runs.
-func (b *Board) SetPlan(plan render.Plan) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.planned[plan.Cluster] = newRunFromPlan(plan)
-}
-
-// UpdateStep updates the outcome of one step in the cluster's running reconcile, if there is one.
-func (b *Board) UpdateStep(cluster string, step audit.Step) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	if run, isRunning := b.running[cluster]; isRunning {
-		run.Record.Steps = slices.Clone(run.Record.Steps) // a request may be reading the old ones
-		run.updateStep(step)
-		b.running[cluster] = run
-		b.notifyChangeLocked()
-	}
 }
 
 // SetStatus sets the status to show for a cluster, and the commit that it refers to. lastChange is [Cluster.LastChange].
@@ -211,20 +179,23 @@ func (b *Board) clusterLocked(name string) Cluster {
 	cluster.Check = b.checks[name]
 	cluster.Rollouts = b.rollouts[name]
 	cluster.Backups = b.backups[name]
-	if run, isRunning := b.running[name]; isRunning {
-		cluster.Running = &run
-	}
+	cluster.Running = b.runningLocked(name)
 	return cluster
 }
 
 // listClusters returns the managed clusters, most urgent first, and the head. others names the clusters that
-// are no longer managed but still have stored runs.
+// are no longer managed but still have a history.
 func (b *Board) listClusters() (all []Cluster, head Head, others []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	names := slices.Collect(maps.Keys(b.running))
-	names = append(names, b.head.clusters...)
+	recorded := b.journal.Clusters()
+	names := slices.Clone(b.head.clusters)
+	for _, name := range recorded {
+		if _, isRunning := b.journal.Running(name); isRunning {
+			names = append(names, name)
+		}
+	}
 	slices.Sort(names)
 	names = slices.Compact(names)
 
@@ -233,7 +204,7 @@ func (b *Board) listClusters() (all []Cluster, head Head, others []string) {
 	}
 	slices.SortStableFunc(all, func(a, b Cluster) int { return status.Compare(a.Status, b.Status) })
 
-	others = slices.DeleteFunc(b.store.listClusters(), func(name string) bool { return slices.Contains(names, name) })
+	others = slices.DeleteFunc(recorded, func(name string) bool { return name == status.RepositoryName || slices.Contains(names, name) })
 	return all, b.head, others
 }
 

@@ -1,14 +1,12 @@
 package web
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -45,31 +44,11 @@ var (
 	zoneB  = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-us-east-1b.masters." + ha}
 )
 
-// fakeRecorder is an audit.Recorder that stores its records in memory.
-type fakeRecorder struct {
-	records []audit.Record
-	err     error
-}
-
-func (p *fakeRecorder) Begin(audit.Record) error { return p.err }
-func (p *fakeRecorder) Record(_ context.Context, r audit.Record) error {
-	p.records = append(p.records, r)
-	return p.err
-}
-func (p *fakeRecorder) Changes(context.Context, string, ...string) (int, error) { return 0, p.err }
-func (p *fakeRecorder) Forget(string) error                                     { return p.err }
-func (p *fakeRecorder) Interrupt(context.Context, string, string) error         { return p.err }
-func (p *fakeRecorder) Flush(context.Context) error                             { return p.err }
-
-func newTestBoard(t *testing.T) *Board { return newTestBoardIn(t, t.TempDir()) }
-
-func newTestBoardIn(t *testing.T, dir string) *Board {
+func newTestBoard(t *testing.T) *Board {
 	t.Helper()
-	b := NewBoard(dir, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	b := NewBoard()
 	b.now = func() time.Time { return noon }
-	if err := b.Open(); err != nil {
-		t.Fatal(err)
-	}
+	b.SetJournal(openJournal(t, t.TempDir(), memoryNotes{}))
 	b.SetHead(headCommit, unitsFor(ha))
 	return b
 }
@@ -86,10 +65,6 @@ func unitsFor(clusters ...string) map[string]manifests.Unit {
 	return units
 }
 
-func (b *Board) wrapFakeRecorder(p *fakeRecorder) audit.Recorder {
-	return b.WrapRecorder(p, func(string) string { return headCommit.Subject })
-}
-
 // twoZonePlan returns a plan that replaces the control-plane nodes of two zones.
 func twoZonePlan() planning.Planned {
 	change := func(ref topology.Ref) diff.Change { return diff.Change{Ref: ref, Effect: diff.Roll} }
@@ -104,9 +79,9 @@ func twoZonePlan() planning.Planned {
 }
 
 func startedRecord() audit.Record {
-	r := audit.Record{Cluster: ha, Commit: commit, Began: noon, Plan: "digest"}
-	for _, ref := range []topology.Ref{zoneA, zoneB} {
-		r.Steps = append(r.Steps, audit.Step{Ref: ref.String(), Effect: "roll", State: "unknown"})
+	r := audit.Record{Cluster: ha, Commit: commit, Began: noon, Plan: "digest", PlanSummary: "2 roll", Risk: "rolling"}
+	for _, step := range twoZonePlan().Steps {
+		r.Steps = append(r.Steps, audit.Step{Ref: step.Change.Ref.String(), Effect: "roll", State: "unknown", OrderReason: step.OrderReason})
 	}
 	return r
 }
@@ -170,34 +145,10 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-func TestReconcileIsShownWhileRunningAndAfterwards(t *testing.T) {
-	b, auditLog := newTestBoard(t), &fakeRecorder{}
-	recorder := b.wrapFakeRecorder(auditLog)
-	b.SetPlan(twoZonePlan().Render())
-	started := startedRecord()
-	started.Author, started.PullRequest, started.Approver = "Grace", "https://git.example.com/pulls/7", "Lin"
-	must(t, recorder.Begin(started))
-	b.UpdateStep(ha, waitingStepInZoneA())
-	runPath := "/runs/" + ha + "/" + commit
-	wantPage(t, b, runPath, "Running reconcile", "<dd>running", "2 roll", "etcd main catches up", "one zone after the other", "not finished",
-		"Grace", "https://git.example.com/pulls/7", "<dd>Lin</dd>",
-		"3 of 3 members healthy, 2 without this node, 2 needed", "2026-03-01 12:00:00 UTC")
-
-	must(t, recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
-	page := wantPage(t, b, runPath, "Ada &lt;ada@example.com&gt;", "changed", "1 later step did not start", "42 s", "it leads no etcd cluster")
-	if strings.Contains(page, "Running reconcile") {
-		t.Error("the finished reconcile is shown as running")
-	}
-	wantPage(t, b, "/runs/"+ha, runPath+"/"+auditLog.records[0].ID)
-	wantPage(t, b, runPath+"/"+auditLog.records[0].ID, "changed", commit)
-	wantPage(t, b, "/clusters/"+ha, runPath+"/"+auditLog.records[0].ID, "Raise Kubernetes to 1.36")
-	wantPage(t, b, "/", "/clusters/"+ha)
-}
-
 func TestRunPageShowsReasonCodes(t *testing.T) {
 	b, r := newTestBoard(t), finishedRecord(audit.Refused, "it may not")
 	r.Code, r.Steps[0].Code = "DirectPush", "BehindStep"
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), r))
+	must(t, b.auditLog().Record(t.Context(), r))
 	wantPage(t, b, "/runs/"+ha+"/"+commit, ">DirectPush</code>", ">BehindStep</code>")
 }
 
@@ -228,117 +179,16 @@ func TestOverviewNamesTheCommitThatAClusterIsInSyncWith(t *testing.T) {
 	wantPage(t, b, "/", "In sync with commit "+commit[:10])
 }
 
-func TestAReconcileThatChangedNothingLeavesNoPage(t *testing.T) {
-	b := newTestBoard(t)
-	recorder := b.wrapFakeRecorder(&fakeRecorder{})
-	must(t, recorder.Begin(startedRecord()), recorder.Forget(ha))
-	if _, known := b.historyPage(ha, commit); known {
-		t.Error("a history page exists, want none")
-	}
-	if left, _ := filepath.Glob(filepath.Join(b.store.dir, "*", "*")); len(left) > 0 {
-		t.Errorf("stored files = %v, want none", left)
-	}
-}
-
-func TestRepeatedRefusalIsShownOnce(t *testing.T) {
-	b := newTestBoard(t)
-	recorder := b.wrapFakeRecorder(&fakeRecorder{})
-	for i, reason := range []string{"the VPC may not move", "the VPC may not move", "the subnet may not move"} {
-		r := startedRecord()
-		r.Code = []string{"VPCRangeImmutable", "VPCRangeImmutable", "SubnetImmutable"}[i]
-		r.Result, r.Reason, r.Steps, r.Began = audit.Refused, reason, nil, noon.Add(time.Duration(i)*time.Minute)
-		must(t, recorder.Record(t.Context(), r))
-	}
-	var reasons []string
-	for _, r := range slices.Backward(b.store.finishedRuns(ha, maxRunsPerCluster)) {
-		reasons = append(reasons, r.Record.Reason)
-	}
-	if d := cmp.Diff([]string{"the VPC may not move", "the subnet may not move"}, reasons); d != "" {
-		t.Errorf("-want +shown:\n%s", d)
-	}
-}
-
-func TestRunPagesSurviveARestart(t *testing.T) {
-	dir := t.TempDir()
-	first := newTestBoardIn(t, dir)
-	recorder := first.wrapFakeRecorder(&fakeRecorder{})
-	must(t, recorder.Begin(startedRecord()), recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
-	first.SetPlan(twoZonePlan().Render())
-	late := startedRecord()
-	late.Began = noon.Add(time.Hour)
-	must(t, recorder.Begin(late)) // the process is killed before this reconcile ends
-	must(t, os.WriteFile(filepath.Join(dir, ha, "000000000000001-AAAA.json"), []byte("{"), 0o600))
-
-	second := newTestBoardIn(t, dir)
-	wantPage(t, second, "/runs/"+ha, "interrupted: the service stopped in the middle of this reconcile", "changed")
-	if n := len(second.store.finishedRuns(ha, maxRunsPerCluster)); n != 2 {
-		t.Errorf("got %d finished runs, want 2", n)
-	}
-}
-
-func TestOldestRunsAreEvicted(t *testing.T) {
-	b := newTestBoard(t)
-	recorder := b.wrapFakeRecorder(&fakeRecorder{})
-	for i := range maxRunsPerCluster + 5 {
-		r := finishedRecord(audit.Changed, "")
-		r.Began = noon.Add(time.Duration(i) * time.Minute)
-		must(t, recorder.Record(t.Context(), r))
-	}
-	files, err := filepath.Glob(filepath.Join(b.store.dir, ha, "*"))
-	runs := b.store.finishedRuns(ha, maxRunsPerCluster+1)
-	if err != nil || len(files) != maxRunsPerCluster || len(runs) != maxRunsPerCluster {
-		t.Fatalf("got %d files and %d runs, error %v; want maxRunsPerCluster of each", len(files), len(runs), err)
-	}
-	if oldest := runs[maxRunsPerCluster-1].Record.Began; !oldest.Equal(noon.Add(5 * time.Minute)) {
-		t.Errorf("the oldest run began at %s, want 12:05", oldest)
-	}
-}
-
-func TestRunStoreOpensAfterACrashDuringAWrite(t *testing.T) {
-	s, run := runStore{t.TempDir()}, Run{Record: startedRecord()}
-	run.Record.ID = "ONE"
-	file, err := s.filePath(run)
-	must(t, err, s.write(run), os.WriteFile(file+".new", []byte("{"), 0o600), s.open())
-	if runs := s.finishedRuns(ha, 2); len(runs) != 1 || runs[0].Record.Result != audit.Interrupted {
-		t.Errorf("runs = %+v, want one interrupted run", runs)
-	}
-}
-
-// Saving the page fails because a file takes the place of the cluster's directory.
-func TestFailureToSaveARunDoesNotStopAuditing(t *testing.T) {
-	dir := t.TempDir()
-	var log bytes.Buffer
-	b := NewBoard(dir, slog.New(slog.NewTextHandler(&log, nil)))
-	must(t, b.Open(), os.WriteFile(filepath.Join(dir, ha), nil, 0o600))
-	auditLog := &fakeRecorder{}
-	recorder := b.wrapFakeRecorder(auditLog)
-	must(t, recorder.Begin(startedRecord()), recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
-	if len(auditLog.records) != 1 || !strings.Contains(log.String(), "not kept") {
-		t.Errorf("got %d audit records, want 1 and the failure logged; log: %s", len(auditLog.records), log.String())
-	}
-}
-
-func TestReconcileIsNotShownAsRunningIfBeginFails(t *testing.T) {
-	b := newTestBoard(t)
-	if err := b.wrapFakeRecorder(&fakeRecorder{err: errors.New("disk full")}).Begin(startedRecord()); err == nil {
-		t.Error("Begin() = nil, want the recorder's error")
-	}
-	if len(b.running) > 0 {
-		t.Error("the reconcile is shown as running")
-	}
-}
-
 // The test puts markup into every untrusted field.
 func TestPagesEscapeUntrustedText(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href="javascript:x">`
 	b := newTestBoard(t)
-	p := twoZonePlan()
-	p.Steps[0].OrderReason = evil
-	b.SetPlan(p.Render())
 	r := finishedRecord(audit.Failed, evil)
 	r.Author, r.PullRequest, r.Approver, r.Trigger = evil, evil, evil, evil
+	r.Steps[0].OrderReason, r.PlanSummary = evil, evil
+	r.Commits = []changelog.Commit{{Hash: commit, Subject: evil, Authors: []string{evil}}}
 	r.Steps[0].Reason, r.Steps[0].Zone, r.Steps[0].Effect, r.Steps[0].Quorum.Cluster = evil, evil, evil, evil
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), r))
+	must(t, b.auditLog().Record(t.Context(), r))
 	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
 		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: reasonWithText(evil).WithActor(evil)}}, ControlPlane: &health.ControlPlane{Etcd: []etcdstatus.Report{etcdWith(evil, 1, 1)}},
 	}})
@@ -352,10 +202,10 @@ func TestPagesEscapeUntrustedText(t *testing.T) {
 
 func TestUnknownPathsReturnNotFound(t *testing.T) {
 	b := newTestBoard(t)
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
+	must(t, b.auditLog().Record(t.Context(), finishedRecord(audit.Changed, "")))
 	h := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: b, Plans: newTestPlans(t), Metrics: http.NotFoundHandler()})
-	id := b.store.finishedRuns(ha, 1)[0].Record.ID
+	id := b.newestID(t)
 	for _, path := range []string{"/runs/other", "/runs/" + ha + "/" + strings.Repeat("b", 40), "/runs/" + ha + "/" + commit + "/none",
 		"/runs/" + ha + "/" + strings.Repeat("b", 40) + "/" + id, "/runs/..%2f..%2fetc/passwd", "/style.css"} {
 		if w := get(t, handler, path); w.Code != http.StatusNotFound {
@@ -365,19 +215,6 @@ func TestUnknownPathsReturnNotFound(t *testing.T) {
 	w := get(t, handler, "/runs/"+ha)
 	if got := w.Header().Get("Content-Security-Policy"); !strings.HasPrefix(got, "default-src 'none'; style-src 'self'; script-src 'self';") {
 		t.Errorf("unexpected Content-Security-Policy: %s", got)
-	}
-}
-
-// Cluster names are validated where the files are created.
-func TestRunWithUnsafeClusterNameIsNotSaved(t *testing.T) {
-	b := newTestBoard(t)
-	for _, name := range []string{"../x", "", ".", "..", "a/b", "A"} {
-		r := finishedRecord(audit.Changed, "")
-		r.Cluster = name
-		r.ID = "ID"
-		if err := b.finishRunLocked(r, ""); err == nil {
-			t.Errorf("a run with the cluster name %q was saved, want an error", name)
-		}
 	}
 }
 
@@ -501,7 +338,7 @@ func TestPlanPageURLs(t *testing.T) {
 // The test requests a page as a reverse proxy would. The page's links must start with the path of the public URL.
 func TestLinksUseThePathOfThePublicURL(t *testing.T) {
 	b := newTestBoard(t)
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
+	must(t, b.auditLog().Record(t.Context(), finishedRecord(audit.Changed, "")))
 	h := newHealthy(t)
 	for address, root := range map[string]string{
 		"https://ops.example.com": "/", "https://ops.example.com/": "/", "https://ops.example.com/quorate": "/quorate/",
@@ -509,7 +346,7 @@ func TestLinksUseThePathOfThePublicURL(t *testing.T) {
 		public, err := url.Parse(address)
 		must(t, err)
 		w := get(t, Handler(Config{Health: h, Board: b, Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), PublicURL: public}), "/runs/"+ha)
-		for _, want := range []string{fmt.Sprintf(`href="%s"`, root), fmt.Sprintf(`href="%sruns/%s/%s"`, root, ha, commit)} {
+		for _, want := range []string{fmt.Sprintf(`href="%s"`, root), fmt.Sprintf(`href="%sruns/%s/%s/`, root, ha, commit)} {
 			if !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%s: no %s in\n%s", address, want, w.Body)
 			}
@@ -548,7 +385,7 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 // The test breaks a cluster's manifest, and then removes it.
 func TestBoardShowsInvalidAndRemovedManifests(t *testing.T) {
 	b := newTestBoard(t)
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
+	must(t, b.auditLog().Record(t.Context(), finishedRecord(audit.Changed, "")))
 	b.setResult(ha, headCommit, reconcile.Result{})
 	broken := Commit{Hash: strings.Repeat("b", 40), Subject: "Oops"}
 	b.SetHead(broken, map[string]manifests.Unit{"clusters": {Problems: []desired.Problem{{File: "ha.yaml", Line: 7, Severity: desired.Error, Message: "no such zone"}}}})
@@ -588,7 +425,7 @@ func TestAClusterIsShownByZone(t *testing.T) {
 }
 
 func TestInvalidCommitsDoNotGrowTheClusterList(t *testing.T) {
-	board := NewBoard(t.TempDir(), slog.New(slog.DiscardHandler))
+	board := NewBoard()
 	board.SetHead(headCommit, unitsFor(ha))
 	invalid := unitsFor(ha)
 	for path, unit := range invalid {

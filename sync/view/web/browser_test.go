@@ -49,10 +49,8 @@ func openPage(t *testing.T) *browsertest.Page {
 func boardWithFullRunPage(t *testing.T) *Board {
 	t.Helper()
 	b := newTestBoard(t)
-	recorder := b.wrapFakeRecorder(&fakeRecorder{})
-	b.SetPlan(twoZonePlan().Render())
+	recorder := b.auditLog()
 	must(t, recorder.Begin(startedRecord()), recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
-	b.SetPlan(twoZonePlan().Render())
 	later := startedRecord()
 	later.Began = noon.Add(time.Hour)
 	must(t, recorder.Begin(later))

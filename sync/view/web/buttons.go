@@ -37,7 +37,7 @@ func (c Config) operatorAction(urls links, available bool, press button) http.Ha
 			http.Error(w, "Only operators may do this, and you are a viewer.", http.StatusForbidden)
 			return
 		}
-		if _, known := c.Board.clusterPage(cluster, nil); !known || !available {
+		if _, _, known := c.Board.findCluster(cluster); !known || !available {
 			http.Error(w, "The service has no such cluster, or only plans.", http.StatusNotFound)
 			return
 		}

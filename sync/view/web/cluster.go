@@ -36,7 +36,7 @@ type Cluster struct {
 	// Rollouts are the recent rollouts, newest first.
 	Rollouts []rollouts.Record `json:"rollouts,omitempty"`
 	// Running is the reconcile in progress, if any.
-	Running *Run `json:"running,omitempty"`
+	Running *Reconcile `json:"running,omitempty"`
 }
 
 // A Commit is a commit as the pages show it.

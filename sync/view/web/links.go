@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -47,6 +48,9 @@ type LinkingPoster struct {
 	Next      commitstatus.Poster
 	PublicURL *url.URL
 }
+
+// clusterNamePattern matches the names that are safe in the path of a URL or a file.
+var clusterNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
 
 // linkedContexts are the context prefixes of the statuses that get a link. The cluster's name follows the prefix.
 var linkedContexts = []string{"quorate/apply/", "quorate/drift/"}

@@ -23,8 +23,7 @@ func boardWithAllStates(t *testing.T) *Board {
 	b.SetHead(headCommit, unitsFor(ha, "canary.example.com", "edge.example.com", "shop.example.com", "staging.example.com"))
 	earlierRun := finishedRecord(audit.Changed, "")
 	earlierRun.Began, earlierRun.Ended = time.Now().Add(-5*time.Hour), time.Now().Add(-5*time.Hour+time.Minute)
-	b.SetPlan(twoZonePlan().Render())
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), earlierRun))
+	must(t, b.auditLog().Record(t.Context(), earlierRun))
 	rolling, synced := rollingResult(), rollingResult()
 	for i, result := range []reconcile.Result{rolling, synced} {
 		for j := range result.Report.ControlPlane.Nodes {

@@ -1,11 +1,11 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -91,13 +91,14 @@ func summarizeMostUrgent(all []Cluster) string {
 	return fmt.Sprintf("%d %s", n, all[0].Tone())
 }
 
-// maxRecentItems is the number of reconciles, and of pull request plans, that a cluster's page lists.
+// maxRecentItems is the number of entries of the history, and of pull request plans, that a cluster's page lists.
 const maxRecentItems = 5
 
 // clusterData is the content of a cluster's page.
 type clusterData struct {
 	Cluster
-	Runs    []Run         `json:"runs,omitempty"`
+	Runs    []Reconcile   `json:"runs,omitempty"`
+	History shownHistory  `json:"-"`
 	Plans   []render.Page `json:"plans,omitempty"`
 	Warning *Warning      `json:"warning,omitempty"`
 	// Warnings are all those of the repository.
@@ -106,104 +107,39 @@ type clusterData struct {
 	Head Head `json:"-"`
 }
 
-// clusterPage returns the page with a cluster's current state, or false if the cluster is not managed. plans may be nil.
-func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
+// findCluster returns a cluster and the head, or false if the cluster is not managed.
+func (b *Board) findCluster(name string) (Cluster, Head, bool) {
 	all, head, _ := b.listClusters()
-	i := slices.IndexFunc(all, func(c Cluster) bool { return c.Name == cluster })
+	i := slices.IndexFunc(all, func(c Cluster) bool { return c.Name == name })
 	if i < 0 {
+		return Cluster{}, Head{}, false
+	}
+	return all[i], head, true
+}
+
+// clusterPage returns the page with a cluster's current state, or false if the cluster is not managed.
+func (b *Board) clusterPage(ctx context.Context, cluster string, plans *Plans) (page, bool) {
+	current, head, found := b.findCluster(cluster)
+	if !found {
 		return page{}, false
 	}
 
+	history := b.readHistory(ctx, cluster, 0)
+	reconciles := listReconciles(history.Entries)
+	history.Entries = history.Entries[:min(len(history.Entries), maxRecentItems)]
+
 	return page{
 		Title: cluster,
-		State: all[i].Tone(),
+		State: current.Tone(),
 		Path:  []breadcrumb{{Name: cluster}},
 		Data: clusterData{
-			Cluster:  all[i],
-			Runs:     b.store.finishedRuns(cluster, maxRecentItems),
+			Cluster:  current,
+			Runs:     reconciles[:min(len(reconciles), maxRecentItems)],
+			History:  history,
 			Plans:    plans.listByCluster(cluster),
 			Warning:  head.Warning,
 			Warnings: head.Warnings(),
 			Head:     head,
-		},
-	}, true
-}
-
-// historyData is the content of the page with a cluster's reconciles.
-type historyData struct {
-	Cluster string   `json:"cluster"`
-	Commit  string   `json:"commit,omitempty"`
-	Now     *Cluster `json:"now,omitempty"`
-	Runs    []Run    `json:"runs"`
-}
-
-// historyPage returns the page with a cluster's reconciles, limited to one commit unless commit is empty. It returns false if
-// there is nothing to show.
-func (b *Board) historyPage(cluster, commit string) (page, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	matchesCommit := func(hash string) bool { return commit == "" || commit == hash }
-
-	data := historyData{Cluster: cluster, Commit: commit, Runs: []Run{}}
-	for _, run := range b.store.finishedRuns(cluster, maxRunsPerCluster) {
-		if matchesCommit(run.Record.Commit) {
-			data.Runs = append(data.Runs, run)
-		}
-	}
-
-	current := b.clusterLocked(cluster)
-	_, hasStatus := b.statuses[cluster]
-	statusMatches := hasStatus && matchesCommit(current.Commit.Hash)
-	runningMatches := current.Running != nil && matchesCommit(current.Running.Record.Commit)
-	if statusMatches || runningMatches {
-		data.Now = &current
-	}
-
-	if data.Now == nil && len(data.Runs) == 0 {
-		return page{}, false
-	}
-
-	history := page{
-		Title: "History of " + cluster,
-		Path:  []breadcrumb{clusterCrumb(cluster), {Name: "History"}},
-		Data:  data,
-	}
-	if commit != "" {
-		history.Title = cluster + " at " + printable.ShortHash(commit)
-		history.Path = []breadcrumb{clusterCrumb(cluster), historyCrumb(cluster), {Name: printable.ShortHash(commit)}}
-	}
-	return history, true
-}
-
-func clusterCrumb(cluster string) breadcrumb {
-	return breadcrumb{Name: cluster, At: "clusters/" + cluster}
-}
-
-func historyCrumb(cluster string) breadcrumb {
-	return breadcrumb{Name: "History", At: "runs/" + cluster}
-}
-
-// runPage returns the page of one finished or running reconcile, or false if it is not stored.
-func (b *Board) runPage(cluster, commit, id string) (page, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	runs := append(b.store.finishedRuns(cluster, maxRunsPerCluster), b.running[cluster])
-	i := slices.IndexFunc(runs, func(r Run) bool { return r.Record.ID == id && r.Record.Commit == commit })
-	if i < 0 {
-		return page{}, false
-	}
-
-	began := runs[i].Record.Began.UTC().Format("2006-01-02 15:04:05")
-	return page{
-		Title: "Reconcile of " + cluster + " at " + printable.ShortHash(commit) + ", " + began,
-		Data:  runs[i],
-		Path: []breadcrumb{
-			clusterCrumb(cluster),
-			historyCrumb(cluster),
-			{Name: printable.ShortHash(commit), At: "runs/" + cluster + "/" + commit},
-			{Name: began},
 		},
 	}, true
 }

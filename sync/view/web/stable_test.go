@@ -12,9 +12,9 @@ import (
 
 func TestReleasedAPIFieldsStay(t *testing.T) {
 	b := boardWithEnvironments(t)
-	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Begin(startedRecord()))
+	must(t, b.auditLog().Begin(startedRecord()))
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
-	for name, value := range map[string]string{"cluster": ha, "commit": commit, "head": commit, "id": b.store.finishedRuns(ha, 1)[0].Record.ID} {
+	for name, value := range map[string]string{"cluster": ha, "commit": commit, "head": commit, "id": b.newestID(t)} {
 		r.SetPathValue(name, value)
 	}
 

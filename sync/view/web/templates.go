@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/historytext"
 )
 
 //go:embed pages
@@ -28,6 +29,8 @@ var templateFuncs = template.FuncMap{
 	"about":           render.FormatEstimate,
 	"took":            func(s audit.Step) string { return formatStepDuration(time.Duration(s.Milliseconds) * time.Millisecond) },
 	"outcome":         formatStepOutcome,
+	"summarize":       historytext.Summarize,
+	"details":         historytext.ListDetails,
 	"margins":         formatMargins,
 	"missingVolumes":  describeMissingVolumes,
 	"upToDate":        describeUpToDate,

@@ -32,31 +32,25 @@ func (c Config) views() []view {
 			path:     "/clusters/{cluster}",
 			template: "cluster",
 			buildPage: func(r *http.Request) (page, bool) {
-				p, found := c.Board.clusterPage(r.PathValue("cluster"), c.Plans)
+				p, found := c.Board.clusterPage(r.Context(), r.PathValue("cluster"), c.Plans)
 				p.CanPause = c.Pause != nil
 				return p, found
 			},
 		},
 		{
-			path:     "/runs/{cluster}",
-			template: "runs",
-			buildPage: func(r *http.Request) (page, bool) {
-				return c.Board.historyPage(r.PathValue("cluster"), "")
-			},
+			path:      "/runs/{cluster}",
+			template:  "runs",
+			buildPage: c.Board.historyPage,
 		},
 		{
-			path:     "/runs/{cluster}/{commit}",
-			template: "runs",
-			buildPage: func(r *http.Request) (page, bool) {
-				return c.Board.historyPage(r.PathValue("cluster"), r.PathValue("commit"))
-			},
+			path:      "/runs/{cluster}/{commit}",
+			template:  "runs",
+			buildPage: c.Board.historyPage,
 		},
 		{
-			path:     "/runs/{cluster}/{commit}/{id}",
-			template: "reconcile",
-			buildPage: func(r *http.Request) (page, bool) {
-				return c.Board.runPage(r.PathValue("cluster"), r.PathValue("commit"), r.PathValue("id"))
-			},
+			path:      "/runs/{cluster}/{commit}/{id}",
+			template:  "reconcile",
+			buildPage: c.Board.recordPage,
 		},
 		{
 			path:     "/plans/{head}",
@@ -93,7 +87,7 @@ func (l links) serveJSON(v view) http.HandlerFunc {
 	}
 }
 
-const notFoundMessage = "The UI keeps only recent reconciles; run quorate history for older ones. " +
+const notFoundMessage = "Find an older change in the history of its cluster, or with quorate history. " +
 	"If the service has just started, try again in a few seconds."
 
 // writeView responds with the view's page, or with 404. It buffers the body, so that an encoding error never sends half a page.

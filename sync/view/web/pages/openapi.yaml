@@ -38,7 +38,7 @@ paths:
   /runs/{cluster}:
     parameters: [{$ref: "#/components/parameters/Cluster"}]
     get:
-      summary: The reconciles that changed or refused something
+      summary: The history, and the reconciles that changed or refused something
       responses:
         "200": {$ref: "#/components/responses/Runs"}
         "401": {$ref: "#/components/responses/SignIn"}
@@ -118,6 +118,13 @@ components:
               commit: {type: string}
               now: {$ref: "#/components/schemas/Cluster"}
               runs: {type: array, items: {$ref: "#/components/schemas/Run"}}
+              history:
+                type: object
+                additionalProperties: false
+                properties:
+                  entries: {type: array, items: {type: object}, description: "As `quorate history --output json` has them"}
+                  older: {type: integer, description: "Request the path again with `?before=` and this number for older ones"}
+                  incomplete: {type: string, description: Why entries may be missing}
   schemas:
     Cluster:
       type: object
@@ -375,7 +382,8 @@ components:
         record: {type: object, required: [cluster, commit, result, began], description: The audit record}
         plan: {type: string}
         risk: {type: string}
-        subject: {type: string}
+        subject: {type: string, description: "Of the commit in the record, if that has changed the cluster"}
+        warning: {type: string, description: "Set if the record is forged, or its writer has changed"}
         why: {type: object, additionalProperties: {type: string}, description: "Why steps stand where they stand, by resource"}
     Plan:
       type: object
