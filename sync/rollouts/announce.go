@@ -28,6 +28,9 @@ func (r *Record) continueFrom(last Record) {
 	}
 
 	r.Earlier = last.Earlier
+	if last.Started.IsZero() {
+		r.Earlier.Replaced += last.Replaced // during a pause
+	}
 	if last.hasBegun() {
 		whole := last.WithEarlier()
 		r.Earlier = Earlier{
@@ -40,6 +43,8 @@ func (r *Record) continueFrom(last Record) {
 	}
 	if r.SpecDigest != last.SpecDigest {
 		r.Earlier.HasAllChanges = false
+	} else if len(r.Earlier.IDs) > 0 {
+		r.Remaining = last.Remaining // the next plan may no longer list an instance that is leaving
 	}
 }
 
@@ -69,4 +74,12 @@ func (r Record) WithEarlier() Record {
 	r.Instances += r.Earlier.Replaced
 	r.Replaced += r.Earlier.Replaced
 	return r
+}
+
+func withEarlier(records []Record) []Record {
+	whole := make([]Record, len(records))
+	for i, record := range records {
+		whole[i] = record.WithEarlier()
+	}
+	return whole
 }

@@ -46,6 +46,11 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 		done    = rollingResult(3)
 		halted  = repairingResult(condition.RollHalted)
 		paused  = modified(half, func(r *reconcile.Result) { r.Mode = input.ModeFinishInFlight })
+
+		// b stays, and is up to date again.
+		reverted = modified(done, func(r *reconcile.Result) { r.Planned.State.Instances = half.Planned.State.Instances })
+		// b is gone, and another resource is still to be changed.
+		pausedAtEnd = modified(withChange(done, "own"), func(r *reconcile.Result) { r.Mode = input.ModeFinishInFlight })
 	)
 	type step struct {
 		branch branch
@@ -69,6 +74,21 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 			want: []string{"image starts", "resume succeeded, 2 of 2 instances replaced"},
 		},
 		{
+			name: "a node that is finished during a pause counts",
+			steps: []step{
+				{branch{image, pause}, paused},
+				{branch{image, pause}, pausedAtEnd},
+				{branch{image, pause, resume}, withChange(done, "own")},
+				{branch{image, pause, resume}, done},
+			},
+			want: []string{"image starts", "resume succeeded, 2 of 2 instances replaced"},
+		},
+		{
+			name:  "a node counts that is first missed at the next commit",
+			steps: []step{{branch{image, tag}, withChange(done, "tagged")}, {branch{image, tag}, done}},
+			want:  []string{"image starts", "tag starts", "tag succeeded, 2 of 2 instances replaced"},
+		},
+		{
 			name:  "another change starts, and both end together",
 			steps: []step{{branch{image, tag}, withChange(half, "tagged")}, {branch{image, tag}, done}},
 			want:  []string{"image starts", "tag starts", "tag succeeded, 2 of 2 instances replaced"},
@@ -84,7 +104,7 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 		},
 		{
 			name:  "a revert in a pause ends the rollout",
-			steps: []step{{branch{image, pause}, paused}, {branch{image, pause, revert}, done}},
+			steps: []step{{branch{image, pause}, paused}, {branch{image, pause, revert}, reverted}},
 			want:  []string{"image starts", "pause superseded, 1 of 2 instances replaced"},
 		},
 		{

@@ -63,7 +63,7 @@ type Publisher struct {
 // unsent.
 func (p *Publisher) Resume(show func(cluster string, records []Record)) {
 	for _, record := range p.Tracker.All() {
-		show(record.Cluster, p.Tracker.Records(record.Cluster))
+		show(record.Cluster, withEarlier(p.Tracker.Records(record.Cluster)))
 		p.publish(record.Cluster)
 	}
 }
@@ -150,12 +150,17 @@ func (p *Publisher) publish(cluster string) (appended bool) {
 			continue
 		}
 
+		// The time of the end is in the ID of the result. A standby that ended the rollout again would record it twice.
+		if record.IsAudited() {
+			p.Tracker.flush()
+		}
 		if record.AnnouncesEnd() {
 			p.Notifier.SendRolloutEnd(record)
 		}
 		if record.IsAudited() {
 			p.AuditLog.AppendRollout(record)
-			p.Log.Info("rollout ended", "cluster", cluster, "commit", record.Commit, "result", record.State, "replaced", record.Replaced)
+			p.Log.Info("rollout ended", "cluster", cluster, "commit", record.Commit, "result", record.State,
+				"replaced", record.WithEarlier().Replaced)
 			appended = true
 		}
 		p.Tracker.Modify(record, func(record *Record) { record.Published.End = true })

@@ -72,8 +72,8 @@ type Record struct {
 	Started time.Time `json:"started,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
 
-	// Instances is the total number of instances to replace, and Replaced how many fewer are outdated now. Remaining has the IDs
-	// of the outdated ones.
+	// Instances is the total number of instances to replace, and Replaced how many of them are gone. Remaining has the IDs of the
+	// others. [Record.WithEarlier] has the counts of the whole change.
 	Instances int      `json:"instances"`
 	Replaced  int      `json:"replaced"`
 	Remaining []string `json:"remaining,omitempty"`
@@ -164,7 +164,8 @@ func (r Record) wasHandedOver() bool { return r.State == Continued || r.State ==
 // IsAudited reports whether the rollout's result belongs in the audit log. The commits of one that has only waited are in the next.
 func (r Record) IsAudited() bool {
 	changesManifests := len(r.Commits) > 0 || len(r.Gap.Fields) > 0
-	return !r.Started.IsZero() || (r.State == Succeeded && changesManifests)
+	endsEarlier := r.State == Superseded && len(r.Earlier.IDs) > 0
+	return !r.Started.IsZero() || endsEarlier || (r.State == Succeeded && changesManifests)
 }
 
 // Duration returns the time from start to end, formatted for display. It is empty unless the rollout has started and ended.

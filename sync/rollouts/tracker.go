@@ -31,7 +31,7 @@ type Tracker struct {
 }
 
 // Open loads the records that this or another replica saved earlier. onChange is called with a cluster's records after each change,
-// newest first. It must not call the tracker.
+// newest first, and each [Record.WithEarlier]. It must not call the tracker.
 func Open(doc *state.Document, log *slog.Logger, onChange func(cluster string, records []Record)) *Tracker {
 	t := &Tracker{doc: doc, log: log, onChange: onChange, clusters: map[string][]Record{}}
 	state.Load(doc, &t.clusters)
@@ -99,7 +99,10 @@ func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time
 	open := found && last.IsOpen()
 	if open && target.Digest != "" && target.Digest != last.Digest {
 		next := listCommits()
-		t.Modify(last, func(r *Record) { r.handOver(next, target.Head) })
+		t.Modify(last, func(r *Record) {
+			r.countLastInstances(current)
+			r.handOver(next, target.Head)
+		})
 		last, _ = t.Latest(target.Cluster)
 		open = false
 	}
@@ -164,7 +167,14 @@ func (t *Tracker) saveLocked(cluster string, records []Record) {
 	if err := t.doc.SaveBatched(&t.mu, func() any { return t.clusters }); err != nil {
 		t.log.Warn("cannot save the rollout records", "cluster", cluster, "error", err)
 	}
-	t.onChange(cluster, records)
+	t.onChange(cluster, withEarlier(records))
+}
+
+// flush returns once the state store has the records. It only logs a failure.
+func (t *Tracker) flush() {
+	if err := t.doc.Flush(); err != nil {
+		t.log.Warn("cannot save the rollout records; the next leader may repeat a result", "error", err)
+	}
 }
 
 // Records returns a cluster's records, newest first. The caller must not modify them.

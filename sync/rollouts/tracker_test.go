@@ -87,10 +87,14 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		steps []step
 		want  []string // newest first
 	}{
-		"nothing to do":         {[]step{done, done}, []string{"succeeded: "}},
-		"waiting for a window":  {[]step{window}, []string{"waiting, open: 0 of 2 instances replaced"}},
-		"half way":              {[]step{window, begin, half}, []string{"in progress, open: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
-		"finished":              {[]step{begin, half, done, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"nothing to do":        {[]step{done, done}, []string{"succeeded: "}},
+		"waiting for a window": {[]step{window}, []string{"waiting, open: 0 of 2 instances replaced"}},
+		"half way":             {[]step{window, begin, half}, []string{"in progress, open: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"finished":             {[]step{begin, half, done, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"more nodes become outdated": {
+			steps: []step{begin, {"1", rollingResult(3, "c", "d")}},
+			want:  []string{"in progress, open: 2 of 4 instances replaced, lowest etcd quorum 3 of 3"},
+		},
 		"a node is held":        {[]step{begin, {"1", withHeld}}, []string{"succeeded: 2 of 2 instances replaced, 1 instance held, lowest etcd quorum 3 of 3"}},
 		"a probe times out":     {[]step{begin, {"1", timeout}, half, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
 		"an error ends nothing": {[]step{begin, noManifests}, []string{"blocked, open: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},

@@ -29,11 +29,18 @@ func (r *Record) addPlan(s status.Status) {
 
 // countInstances updates Instances, Replaced, Remaining and Held. It does nothing if the reconcile did not observe AWS.
 //
-// It counts the instances that are still outdated, and not those that were terminated, because a rollback terminates some too.
+// An instance counts as replaced once it was seen outdated, and is gone. The new instances that a rollback terminates never were.
 func (r *Record) countInstances(s status.Status) {
 	running := s.Reconcile.Change.Running
 	if running == nil {
 		return
+	}
+
+	gone := 0
+	for _, id := range r.Remaining {
+		if !running[id] {
+			gone++
+		}
 	}
 
 	// A plan that is refused or reduced to a revert does not list all outdated instances.
@@ -46,14 +53,29 @@ func (r *Record) countInstances(s status.Status) {
 	slices.Sort(outdated)
 	r.Remaining = slices.DeleteFunc(slices.Compact(outdated), func(id string) bool { return !running[id] })
 
+	// A record that continues a rollout counts while it is paused too, because the nodes that are out of service are finished.
+	isContinuing := len(r.Earlier.IDs) > 0 && !s.Operation.Halted
 	switch {
-	case r.Started.IsZero():
-		r.Instances = len(r.Remaining)
-	case !s.Operation.Halted: // a failed instance and its successor can run beside the old ones
-		r.Instances = max(r.Instances, len(r.Remaining))
+	case r.Started.IsZero() && !isContinuing:
+		r.Instances, r.Replaced = len(r.Remaining), 0
+	case s.Operation.Halted: // a rollback takes progress back, and a failed instance and its successor can run beside the old ones
+		r.Replaced = max(0, r.Instances-len(r.Remaining))
+	default:
+		r.Replaced += gone
+		r.Instances = r.Replaced + len(r.Remaining)
 	}
-	r.Replaced = max(0, r.Instances-len(r.Remaining))
 	r.Held = s.Reconcile.Change.Held
+}
+
+// countLastInstances counts what the record's last reconcile has terminated. Only the first reconcile of later manifests sees that.
+func (r *Record) countLastInstances(next status.Status) {
+	if r.State == Halted {
+		return
+	}
+
+	next.Stages = nil // they are the next record's
+	next.Reconcile.Change.Held = r.Held
+	r.countInstances(next)
 }
 
 // addReport updates the lowest quorum and the rolled-back groups from a reconcile, once the rollout has started.

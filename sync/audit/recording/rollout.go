@@ -15,7 +15,7 @@ import (
 
 // AppendRollout appends the result of a finished rollout. After a failed upload the record stays queued, and the upload is retried.
 func (a *Appender) AppendRollout(rollout rollouts.Record) {
-	if err := a.Append(rolloutRecord(rollout.Attributed())); err != nil {
+	if err := a.Append(rolloutRecord(rollout.WithEarlier().Attributed())); err != nil {
 		a.log.Warn("cannot save the audit record of a rollout; trying again later", "cluster", rollout.Cluster, "error", err)
 	}
 }
