@@ -34,6 +34,8 @@ type cluster struct {
 	deletedGroups []*group
 	isRuleDeleted bool
 	instances     []*instance
+	departures    nodeCounts
+	hasEverHalted bool
 	byID          map[string]*instance
 	launches      map[string]int // by group
 	// bootTime is the time from a launch until nodeup reads the boot files.
@@ -484,6 +486,7 @@ func (c *cluster) recordSwitch(g *group, from awssim.Template) {
 // recordHalt is called when a group has got the tag of a halt.
 func (c *cluster) recordHalt(g *group) {
 	c.logf("Quorate halts %s", g.name)
+	c.hasEverHalted = true
 	c.checker.onHalt(c, g)
 	c.reach("halt")
 
@@ -503,6 +506,7 @@ func (c *cluster) hasNewTemplate(g *group) bool {
 // recordRemoval is called before the instance loses power, so that the rules see what is lost with it.
 func (c *cluster) recordRemoval(i *instance, by actor) {
 	c.logf("%s terminates %s", by, i.name)
+	c.countDeparture(i, by)
 	i.isLeaving = true
 	if by != byQuorate {
 		i.group.disturbedAt = time.Now()

@@ -124,6 +124,8 @@ var rules = []rule{
 	{name: "audit-write", class: truth, auditLog: omitsWrite},
 	{name: "audit-commit", class: truth, auditLog: omitsCommit},
 	{name: "audit-author", class: truth, auditLog: blamesWrongAuthor},
+	{name: "audit-once", class: truth, auditLog: repeatsEvent},
+	{name: "audit-nodes", class: truth, auditLog: miscountsNodes},
 
 	{name: "stall", class: liveness, cluster: stallsWithoutFault, within: progressDeadline - reactionTime},
 	{name: "deadlock", class: liveness, cluster: waitsInCircle, within: driftInterval + slack},

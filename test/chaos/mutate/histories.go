@@ -474,6 +474,12 @@ var healthPromises = []promise{
 		edits: []edit{runAfter("sync/rollouts/commits.go", "unfinished = records[0].CommitRange", "unfinished.Commits = nil")},
 	},
 	{
+		name:  "a rollout counts the nodes that it has replaced",
+		rule:  "audit-nodes",
+		needs: rollsControlPlane,
+		edits: []edit{never("sync/rollouts/update.go", "if !running[id] {")},
+	},
+	{
 		name:  "a write outside the steps of a plan is audited",
 		rule:  "audit-write",
 		needs: rollsControlPlane,
