@@ -86,6 +86,10 @@ func listTemplateDifferences(plan render.Plan, group string) []diff.Difference {
 func (r *Record) attributeHalt(halt condition.Condition, stages []render.Stage) {
 	failed, isGroup := strings.CutPrefix(halt.About, string(topology.KindAutoScalingGroup)+"/")
 
+	// New labels reach their first node ahead of the groups that roll, and can halt those before any has begun.
+	rolls := slices.ContainsFunc(stages, func(stage render.Stage) bool { return stage.Group.Name == failed })
+	isRelabeled := isGroup && !rolls && halt.Code == condition.CodeHealthRegressed
+
 	switch {
 	case r.State != Halted:
 		r.HaltedBy = Origin{}
@@ -93,7 +97,7 @@ func (r *Record) attributeHalt(halt condition.Condition, stages []render.Stage) 
 		r.HaltedBy = r.findOrigin(r.Rollbacks[len(r.Rollbacks)-1])
 	case isGroup && halt.Code == condition.CodeRollHalted:
 		r.HaltedBy = r.findOrigin(failed)
-	case len(stages) > 0:
+	case len(stages) > 0 && !isRelabeled:
 		r.HaltedBy = r.findOrigin(stages[0].Group.Name)
 	default:
 		r.HaltedBy = r.findLastSuspect()
