@@ -209,9 +209,8 @@ var (
 		"No control-plane node is taken out while the health of another etcd member is unknown.")
 
 	EtcdHealthUnknown = CodeEtcdHealthUnknown.define("EtcdHealthUnknown", message{
-		actor:  Service,
-		text:   "the health of {members} of etcd {etcd} is unknown",
-		remedy: "if that lasts, check that their nodes run, and that Quorate can reach them",
+		actor: Service,
+		text:  "the health of {members} of etcd {etcd} is unknown",
 		explanation: "Quorate terminates no control-plane instance while an etcd member on another one is unreachable, because quorum " +
 			"may depend on that member.",
 	})

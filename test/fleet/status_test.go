@@ -460,8 +460,11 @@ func (sh *statusHarness) compareVerdicts(s scenario, local findings.Report) {
 			verdict, exitCode = "at risk", 1
 		}
 
-		got, _, _ := strings.Cut(report.SummaryLine(findings.NoColor), ";")
-		if want := sh.name + " is " + string(verdict); got != want {
+		want := sh.name + " is " + string(verdict)
+		if sync := report.Status.Sync; verdict.IsGood() && slices.Contains([]status.Sync{status.Blocked, status.Paused, status.Failed}, sync) {
+			want += ", but its sync is " + string(sync)
+		}
+		if got, _, _ := strings.Cut(report.SummaryLine(findings.NoColor), ";"); got != want {
 			sh.t.Errorf("%s: %s says %q, want %q", s.name, command, got, want)
 		}
 		if got := report.ExitCode(); got != exitCode {
