@@ -69,7 +69,7 @@ type Query struct {
 	Commits []string
 	// FirstCommits is like Commits, for the first of several commits that are judged together. Otherwise it is nil.
 	FirstCommits []string
-	// Recurs is set if the branch has the same version again later. A comment that has shown it then speaks of the later one.
+	// Recurs is set if the branch gets the same version or the same edits again later. A comment that has shown it then speaks of the later one.
 	Recurs bool
 	// Used has the pull requests that must not count.
 	Used []int

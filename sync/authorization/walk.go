@@ -58,6 +58,8 @@ type walk struct {
 	entry   Entry
 	// credits are the differences that have passed since the last authorised point, oldest first.
 	credits []credit
+	// lastMade has, by the digest of an edit, the index of the last point that makes it.
+	lastMade map[string]int
 }
 
 // A credit is a merge that has passed by itself, behind one that did not. Say Ann's approved upgrade is merged just after Eve's push.
@@ -113,6 +115,13 @@ func (p *Pass) walk(ctx context.Context, key string, authorized point, wanted Ve
 	if why.err != nil {
 		why.commit = p.head
 		return result{reached: []point{authorized}, refusal: why, entry: w.entry}
+	}
+
+	w.lastMade = map[string]int{}
+	for to := 1; to < len(w.points); to++ {
+		for _, edit := range ListEdits(w.points[to-1].Version, w.points[to].Version) {
+			w.lastMade[manifest.Digest(edit)] = to
+		}
 	}
 
 	for to := 1; to < len(w.points); to++ {
@@ -183,12 +192,19 @@ func (w *walk) listStarts() []int {
 // newQuery describes the difference between two points, apart from its needs.
 func (w *walk) newQuery(from, to int) Query {
 	after := w.points[to]
+	edits := ListEdits(w.points[from].Version, after.Version)
+
+	// Say a push opens SSH, is reverted together with a new tag, and another push opens it again. The pull request that releases the
+	// second has shown the same difference as the first. If the first used that approval up, the cluster would stay held.
+	isMadeAgain := len(edits) > 0 && lists.Every(edits, func(edit manifest.Edit) bool { return w.lastMade[manifest.Digest(edit)] > to })
+	returns := slices.ContainsFunc(w.points[to+1:], func(later point) bool { return later.identity() == after.identity() })
+
 	query := Query{
 		Key:     w.key,
-		Digest:  Digest(w.points[from].Version, after.Version),
+		Digest:  manifest.Digest(edits...),
 		Head:    w.head,
 		Commits: after.merges,
-		Recurs:  slices.ContainsFunc(w.points[to+1:], func(later point) bool { return later.identity() == after.identity() }),
+		Recurs:  isMadeAgain || returns,
 		Used:    w.entry.Used,
 	}
 	if from < w.reached[len(w.reached)-1] {

@@ -93,6 +93,21 @@ func TestAnApprovalCountsOnce(t *testing.T) {
 	f.wantHeld("after a push of the same difference", prodName)
 }
 
+func TestAReleaseIsNotUsedUpByAnEarlierPushOfTheSameEdit(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.turn(sshAccess, 1)
+	f.turn(costTag, 1)
+	f.turn(sshAccess, 0)
+	f.merge(f.open(func() { f.turn(sshAccess, 1) }), squash)
+	f.wantHeld("after the unapproved merge", prodName)
+
+	f.merge(f.openApproved(func() {
+		f.write("README.md", "Release the cluster.")
+		f.commit()
+	}), mergeCommit)
+	f.wantHeld("after the approved release")
+}
+
 func TestAnApprovalWhileTheServiceIsDownCoversNoEarlierPush(t *testing.T) {
 	f := newForge(t, host.Gitea, prodName)
 	f.turn(sshAccess, 1)
