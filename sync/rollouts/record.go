@@ -164,7 +164,9 @@ func (r Record) wasHandedOver() bool { return r.State == Continued || r.State ==
 // IsAudited reports whether the rollout's result belongs in the audit log. The commits of one that has only waited are in the next.
 func (r Record) IsAudited() bool {
 	changesManifests := len(r.Commits) > 0 || len(r.Gap.Fields) > 0
-	endsEarlier := r.State == Superseded && len(r.Earlier.IDs) > 0
+
+	// A rollout can halt, or be reverted, while the commit that continues it waits for a freeze.
+	endsEarlier := (r.State == Superseded || r.State == Halted) && len(r.Earlier.IDs) > 0
 	return !r.Started.IsZero() || endsEarlier || (r.State == Succeeded && changesManifests)
 }
 
