@@ -109,7 +109,7 @@ SIZES ?= 3:default 10:default 30:default 100:default 10:default+ingress 100:defa
 	10:1 10:1+service 10:1+ingress 10:3 100:1 100:10 100:10+service 100:10+ingress 100:25 1000:250
 
 .PHONY: bench
-bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan|large, CLUSTERS="1 10 100", FLAGS=-details
+bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan|interfaces|large, CLUSTERS="1 10 100", FLAGS=-details
 ifeq ($(ONLY),large)
 	go test -C test/history -tags integration -run '^TestMeasureLargeClusters$$' -timeout 12h -sizes '$(SIZES)' $(FLAGS)
 else

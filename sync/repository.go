@@ -103,7 +103,7 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 	}
 
 	// Each part needs some of those before it.
-	for _, open := range []func() error{r.openInputs, r.openNotifier, r.openOutputs, r.openPullRequests} {
+	for _, open := range []func() error{r.openInputs, r.openAuditLog, r.openNotifier, r.openOutputs, r.openPullRequests} {
 		if err := open(); err != nil {
 			return nil, err
 		}
@@ -162,6 +162,7 @@ func (r *repository) openNotifier() error {
 		Environment: r.promotion.EnvironmentOf,
 		State:       doc,
 		Outbox:      r.outbox,
+		Journal:     r.audit,
 		OnResult:    s.metrics.RecordNotification,
 		Rollout:     r.latestRollout,
 		Log:         r.log,
@@ -176,25 +177,21 @@ func (r *repository) openNotifier() error {
 // defaultRetryInterval is how often audit records and commit statuses are retried if no poll interval is configured.
 const defaultRetryInterval = 30 * time.Second
 
-// openOutputs opens what the service writes to: the Git host, the queue of commit statuses, the audit log and the published status.
+func (s *Service) retryInterval() time.Duration {
+	if poll := s.cfg.Schedule.Poll; poll > 0 {
+		return poll
+	}
+	return defaultRetryInterval
+}
+
+// openOutputs opens the Git host, the queue of commit statuses and the published status.
 func (r *repository) openOutputs() (err error) {
 	s := r.service
 	if r.host, err = openHost(r.RepositoryConfig, commitstatus.NewNotes(r.git), r.log); err != nil {
 		return err
 	}
 
-	retry := defaultRetryInterval
-	if poll := s.cfg.Schedule.Poll; poll > 0 {
-		retry = poll
-	}
-
-	// The audit log comes first, so that the outbox pushes a batch of its records before the statuses that announce them.
-	auditLog, err := r.openAuditLog(retry)
-	if err != nil {
-		return err
-	}
-	r.audit = recording.NewAppender(auditLog, s.writesAuditLog, r.log)
-
+	retry := s.retryInterval()
 	doc, err := r.session.Open("statuses.json")
 	if err != nil {
 		return err
@@ -217,7 +214,6 @@ func (r *repository) openOutputs() (err error) {
 		Board:    s.board,
 		Metrics:  s.metrics,
 		Notifier: r.notifier,
-		Audit:    r.audit,
 		Log:      r.log,
 		Access:   s.access,
 		Elector:  s.elector,
@@ -226,17 +222,18 @@ func (r *repository) openOutputs() (err error) {
 	return nil
 }
 
-func (r *repository) openAuditLog(retry time.Duration) (*audit.Log, error) {
+// openAuditLog must come before openOutputs, so that the outbox pushes a batch of records before the statuses that announce them.
+func (r *repository) openAuditLog() error {
 	by := access.Identity("quorate run")
 	doc, err := r.session.Open("audit.json")
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	return audit.Open(audit.Config{
+	auditLog := audit.Open(audit.Config{
 		State:         doc,
 		Outbox:        r.outbox,
-		RetryInterval: retry,
+		RetryInterval: r.service.retryInterval(),
 		IsHeld:        func(ctx context.Context) bool { return !r.service.writesAuditLog() || r.service.elector.IsDeposed(ctx) },
 		Log:           r.log,
 		Version:       r.service.cfg.Version,
@@ -250,7 +247,9 @@ func (r *repository) openAuditLog(retry time.Duration) (*audit.Log, error) {
 		OnChange: r.service.board.Refresh,
 		OnPush:   func(pending int, err error) { r.publisher.SetAuditPush(pending, err) },
 		OnReport: func(report audit.Record) { r.publisher.SendAuditReport(report) },
-	}), nil
+	})
+	r.audit = recording.NewAppender(auditLog, r.service.writesAuditLog, r.log)
+	return nil
 }
 
 // writesAuditLog reports whether this service writes the audit log. One that only plans or monitors has nothing to record.
@@ -360,7 +359,8 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 		Publisher:      reviewPublisher{Publisher: r.publisher, service: s},
 		Shown:          shown,
 		FindPipeline:   host.NewPipelineFinder(r.host),
-		Rollouts:       review.Rollouts{Tracker: r.rollouts.Tracker, FindPullRequests: r.rollouts.FindPullRequests, Status: s.board.Status},
+		Rollouts:       r.rollouts,
+		Board:          s.board,
 		PlanForks:      cfg.PlanForks,
 		NoSandbox:      sandbox.Check(),
 		WithoutSandbox: cfg.WithoutSandbox,

@@ -4,12 +4,9 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,8 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/test/framework/statetest"
+	"github.com/quorate/quorate/test/framework/audittest"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
@@ -126,74 +122,17 @@ func writeClusters(b *testing.B, prefix string, count int, fields string) string
 	return dir
 }
 
-// writeAuditLog returns a packed repository whose notes have one commit for each record. All records are about one commit.
+// writeAuditLog returns a packed repository with one commit, and an audit log about it.
 func writeAuditLog(b *testing.B, clusters, records int) string {
 	b.Helper()
 	dir := b.TempDir()
-	git := func(input string, args ...string) string {
-		cmd := exec.CommandContext(b.Context(), "git", append([]string{"-C", dir}, args...)...)
-		cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_SYSTEM="+os.DevNull)
-		cmd.Stdin = strings.NewReader(input)
-		out, err := cmd.Output()
-		check(b, err)
-		return strings.TrimSpace(string(out))
+	audittest.Git(b, dir, "", "init", "--quiet", "--bare", "--initial-branch=main")
+	audittest.Git(b, dir, fmt.Sprintf(audittest.CommitHeader, "refs/heads/main"), "fast-import", "--quiet")
+
+	var names []string
+	for i := range clusters {
+		names = append(names, fmt.Sprintf("cluster%d.example.com", i))
 	}
-
-	const header = "commit %s\ncommitter Eve <eve@example.com> 1700000000 +0000\ndata 0\n"
-	git("", "init", "--quiet", "--bare", "--initial-branch=main")
-	git(fmt.Sprintf(header, "refs/heads/main"), "fast-import", "--quiet")
-	commit := git("", "rev-parse", "main")
-
-	tree := &importedTree{files: map[string][]byte{}, newest: map[string]string{}}
-	log := audit.Open(audit.Config{
-		State: statetest.Document(b, filepath.Join(b.TempDir(), "audit.json")),
-		Write: func(_ context.Context, change func(audit.Tree) error) error {
-			fmt.Fprintf(&tree.stream, header, audit.Ref)
-			return change(tree)
-		},
-	})
-	for i := range records {
-		at := time.Date(2026, 3, 1, 0, i, 0, 0, time.UTC)
-		check(b, log.Record(b.Context(), audit.Record{
-			Cluster:  fmt.Sprintf("cluster%d.example.com", i%clusters),
-			Commit:   commit,
-			Identity: &audit.Identity{},
-			Result:   audit.Changed,
-			Began:    at,
-			Ended:    at,
-			Steps:    []audit.Step{{Ref: "autoscaling-group/nodes", Effect: "update", State: "done"}},
-		}))
-	}
-
-	git(tree.stream.String(), "fast-import", "--quiet")
+	audittest.WriteLog(b, dir, names, records)
 	return dir
-}
-
-// An importedTree is an [audit.Tree] that writes the input of git fast-import. To be fast, it shows only the newest entry of a folder.
-type importedTree struct {
-	stream strings.Builder
-	files  map[string][]byte
-	newest map[string]string
-}
-
-func (t *importedTree) Names(dir string) ([]string, error) { return strings.Fields(t.newest[dir]), nil }
-
-func (t *importedTree) Read(name string) ([]byte, error) {
-	if t.files[name] == nil || strings.HasPrefix(name, audit.Root+"/records/") && t.newest[path.Dir(name)] != path.Base(name) {
-		return nil, fs.ErrNotExist
-	}
-	return t.files[name], nil
-}
-
-func (t *importedTree) Put(name string, data []byte) error {
-	fmt.Fprintf(&t.stream, "M 100644 inline %s\ndata %d\n%s\n", name, len(data), data)
-	t.files[name] = data
-	for ; name != "."; name = path.Dir(name) {
-		t.newest[path.Dir(name)] = path.Base(name)
-	}
-	return nil
-}
-
-func (t *importedTree) EditNote(commit string, edit func(string) string) error {
-	return t.Put(commit, []byte(edit(string(t.files[commit]))))
 }

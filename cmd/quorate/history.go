@@ -211,47 +211,44 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 	}
 	trail.HasCommit = archive.HasCommit
 
-	findings := trail.Verify()
-	unproven := trail.ListUnproven()
-	if err := printVerification(w, o.output, trail, findings, unproven); err != nil {
+	report := trail.Verify()
+	if err := printVerification(w, o.output, report); err != nil {
 		return fmt.Errorf("print the findings: %w", err)
 	}
 
 	switch {
-	case len(findings) > 0:
+	case len(report.Findings) > 0:
 		return errProblems
-	case len(unproven) > 0:
+	case len(report.Unproven) > 0:
 		return exitError(exitUnproven)
 	}
 	return nil
 }
 
 // printVerification prints the findings. The text output lists the last record of each cluster only if there is no finding.
-func printVerification(w io.Writer, output string, trail audit.Trail, findings []audit.Finding, unproven []string) error {
-	caveats := trail.Caveats()
-	heads := trail.Heads()
+func printVerification(w io.Writer, output string, report audit.Report) error {
 	if output == "json" {
-		return writeJSON(w, map[string]any{
-			"findings": nonNil(findings),
-			"unproven": nonNil(unproven),
-			"notes":    nonNil(caveats),
-			"heads":    nonNil(heads),
+		return writeJSON(w, audit.Report{
+			Findings: nonNil(report.Findings),
+			Unproven: nonNil(report.Unproven),
+			Caveats:  nonNil(report.Caveats),
+			Heads:    nonNil(report.Heads),
 		})
 	}
 
-	for _, finding := range findings {
+	for _, finding := range report.Findings {
 		fmt.Fprintln(w, printable.Line(finding.Text))
 	}
-	for _, caveat := range caveats {
+	for _, caveat := range report.Caveats {
 		fmt.Fprintln(w, "note: "+printable.Line(caveat))
 	}
-	if len(findings) > 0 {
+	if len(report.Findings) > 0 {
 		return nil
 	}
 
-	for _, head := range heads {
+	for _, head := range report.Heads {
 		verdict := "ok"
-		if slices.Contains(unproven, head.Cluster) {
+		if slices.Contains(report.Unproven, head.Cluster) {
 			verdict = "unproven"
 		}
 		fmt.Fprintf(w, "%s: %s, the last of %d records has the SHA-256 %s\n", head.Cluster, verdict, head.Sequence, head.SHA256)

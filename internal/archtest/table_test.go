@@ -309,7 +309,7 @@ var importRules = map[string]importRule{
 	"sync/publishing": {
 		[]string{
 			"actual/health", "desired", "internal/awscall", "internal/condition", "internal/format", "internal/printable", "sync/access",
-			"sync/audit", "sync/audit/recording", "sync/git/gitrepo", "sync/leader", "sync/reconcile/records", "sync/state",
+			"sync/audit", "sync/git/gitrepo", "sync/leader", "sync/reconcile/records", "sync/state",
 			"sync/status", "sync/view/metrics", "sync/view/notify", "sync/view/web",
 		},
 		"it hands a status to its outputs, and does not interpret a reconcile itself",
@@ -646,6 +646,7 @@ var importRules = map[string]importRule{
 		[]string{"internal/instancetype", "internal/prices", "sim/simnet"},
 		"the simulator must not copy the product's assumptions about AWS; it shares only AWS's own data on instance types and prices",
 	},
+	"test/framework/audittest":   {[]string{"sync/audit", "sync/outbox", "test/framework/statetest"}, "it only writes audit logs"},
 	"test/framework/browsertest": {nil, "it runs a third-party browser, independently of the product"},
 	"test/chaos": {
 		[]string{

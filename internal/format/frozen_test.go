@@ -111,7 +111,7 @@ func TestFrozenNotesVerify(t *testing.T) {
 			}
 		}
 
-		for _, finding := range trail.Verify() {
+		for _, finding := range trail.Verify().Findings {
 			t.Errorf("%s, record %d: %s", state.Name, finding.Sequence, finding.Text)
 		}
 		if got, want := len(trail.Records()), len(state.Folder("notes/audit/records")); got != want || got == 0 {

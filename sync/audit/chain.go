@@ -14,6 +14,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // hashedRecord is a stored record with the SHA-256 of its JSON.
@@ -22,6 +23,19 @@ type hashedRecord struct {
 	SHA256 string
 	// data is the JSON as it was read. It is nil if the file is damaged, or holds the record of another position.
 	data []byte
+	// signer checks the signature once, which costs more than to read the record. It is nil if data is.
+	signer func() string
+}
+
+// newHashedRecord returns an intact record, which was decoded from data.
+func newHashedRecord(record Record, data []byte) hashedRecord {
+	signer, signature := record.Signer, record.Signature
+	return hashedRecord{
+		Record: record,
+		SHA256: sha256Hex(data),
+		data:   data,
+		signer: sync.OnceValue(func() string { return proveSigner(data, signer, signature) }),
+	}
 }
 
 func (r hashedRecord) link() *Link {
@@ -118,7 +132,7 @@ func readRecord(tree Tree, name string) (hashedRecord, error) {
 	cluster, sequence, _ := parseRecordPath(name) // Verify reports a file with any other name
 	record, err := unmarshalRecord(data)
 	if err == nil && record.Cluster == cluster && record.Sequence == sequence {
-		return hashedRecord{Record: record, SHA256: sha256Hex(data), data: data}, nil
+		return newHashedRecord(record, data), nil
 	}
 
 	// Verify reports the damage. New records are still chained to this file.

@@ -154,7 +154,7 @@ func (l *Log) appendQueued(pushed []hashedRecord, queued []Record) []hashedRecor
 		}
 		signed, _ := l.signer.sign(record) // a record that was saved can be encoded
 		data, _ := signed.encode()
-		chain = append(chain, hashedRecord{Record: signed, data: data})
+		chain = append(chain, newHashedRecord(signed, data))
 	}
 	return chain
 }

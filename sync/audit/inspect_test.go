@@ -155,7 +155,7 @@ func TestAnUntouchedLogRaisesNoAlarm(t *testing.T) {
 			if len(s.reports) > 0 {
 				t.Errorf("the service reported %q", s.reports)
 			}
-			if findings := s.trail().Verify(); len(findings) > 0 {
+			if findings := s.trail().Verify().Findings; len(findings) > 0 {
 				t.Errorf("findings = %v, want none", findings)
 			}
 		})
@@ -209,7 +209,7 @@ func TestAnAppendedRecordIsReportedOnceAndChangesNothing(t *testing.T) {
 			if diff := cmp.Diff([]string{c.wantReport}, s.reports); diff != "" {
 				t.Errorf("reports (-want +got):\n%s", diff)
 			}
-			if findings := s.trail().Verify(); len(findings) != c.wantFindings {
+			if findings := s.trail().Verify().Findings; len(findings) != c.wantFindings {
 				t.Errorf("findings = %v, want %d", findings, c.wantFindings)
 			}
 			if n := len(s.trail().Entries()); n != 4 {
@@ -253,10 +253,10 @@ func TestAKeyThatTakesOverIsUnprovenAndNoFinding(t *testing.T) {
 			tc.play(s)
 			s.change(s.service)
 
-			if findings := s.trail().Verify(); len(findings) > 0 {
+			if findings := s.trail().Verify().Findings; len(findings) > 0 {
 				t.Errorf("findings = %v, want none", findings)
 			}
-			if got := s.trail().ListUnproven(); !slices.Equal(got, tc.wantUnproven) {
+			if got := s.trail().Verify().Unproven; !slices.Equal(got, tc.wantUnproven) {
 				t.Errorf("unproven clusters = %q, want %q", got, tc.wantUnproven)
 			}
 		})
@@ -269,10 +269,10 @@ func TestAnIncompleteRecordIsNamedAndIsNoFinding(t *testing.T) {
 	record.Gap = changelog.Gap{Reason: "a field has no commit"}
 	s.must(s.service.Record(t.Context(), record))
 
-	if findings := s.trail().Verify(); len(findings) > 0 {
+	if findings := s.trail().Verify().Findings; len(findings) > 0 {
 		t.Errorf("findings = %v, want none", findings)
 	}
-	if diff := cmp.Diff([]string{"record 2 of ha is incomplete: a field has no commit"}, s.trail().Caveats()); diff != "" {
+	if diff := cmp.Diff([]string{"record 2 of ha is incomplete: a field has no commit"}, s.trail().Verify().Caveats); diff != "" {
 		t.Errorf("caveats (-want +got):\n%s", diff)
 	}
 }
@@ -342,7 +342,7 @@ func TestOnlyTheStartOfALogMayBeUnsigned(t *testing.T) {
 	}
 
 	const caveat = "no key proves who wrote record 1 of ha and 1 more, with which the log begins unsigned"
-	if got := (Trail{Files: files}).Caveats(); len(got) != 1 || got[0] != caveat {
+	if got := (Trail{Files: files}).Verify().Caveats; len(got) != 1 || got[0] != caveat {
 		t.Errorf("caveats = %q, want only %q", got, caveat)
 	}
 }

@@ -148,19 +148,6 @@ func (t Trail) Clusters() []string {
 	return slices.Sorted(maps.Keys(clusters))
 }
 
-// Heads returns the sequence number and hash of each cluster's newest record, sorted by cluster. An operator who stores them
-// elsewhere can later detect that the whole trail was rewritten.
-func (t Trail) Heads() []Link {
-	var heads []Link
-	for _, chain := range newVerifier(t).chains {
-		newest := chain[len(chain)-1]
-		heads = append(heads, *newest.link())
-	}
-
-	slices.SortFunc(heads, func(a, b Link) int { return cmp.Compare(a.Cluster, b.Cluster) })
-	return heads
-}
-
 // formatNoteLine returns the line of a commit's note that names a cluster's newest record about that commit. An attacker who
 // deletes that record must therefore edit the note, too.
 func formatNoteLine(link Link) string {

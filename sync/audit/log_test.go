@@ -99,7 +99,7 @@ func (u upstream) loadTrail() audit.Trail {
 func (u upstream) wantFindings(want ...string) {
 	u.t.Helper()
 	var got []string
-	for _, f := range u.loadTrail().Verify() {
+	for _, f := range u.loadTrail().Verify().Findings {
 		got = append(got, f.Text)
 	}
 	if d := cmp.Diff(want, got); d != "" {
@@ -311,7 +311,7 @@ func TestNotesHistoryShowsWhoRemovedARecord(t *testing.T) {
 	tip := strings.TrimSpace(u.git("-C", u.dir, "rev-parse", "refs/notes/quorate"))
 	eve := strings.TrimSpace(u.git("-C", u.dir, "commit-tree", "-p", tip, "-m", "Notes", before))
 	u.git("-C", u.dir, "update-ref", "refs/notes/quorate", eve)
-	found := u.loadTrail().Verify()
+	found := u.loadTrail().Verify().Findings
 	if len(found) != 1 || !strings.HasPrefix(found[0].Text, "record 2 of ha.example.com was deleted by Eve at ") {
 		t.Errorf("findings = %v, want only that Eve removed record 2", found)
 	}

@@ -37,21 +37,29 @@ func (s signer) sign(record Record) (Record, error) {
 
 // provenSigner returns the record's Signer if its signature is valid, and otherwise "".
 func (r hashedRecord) provenSigner() string {
-	key, err := hex.DecodeString(r.Signer)
+	if r.signer == nil {
+		return ""
+	}
+	return r.signer()
+}
+
+// proveSigner returns signer if that key has made the signature in a record's JSON, and otherwise "".
+func proveSigner(data []byte, signer, signature string) string {
+	key, err := hex.DecodeString(signer)
 	if err != nil || len(key) != ed25519.PublicKeySize {
 		return ""
 	}
-	signature, err := hex.DecodeString(r.Signature)
+	decoded, err := hex.DecodeString(signature)
 	if err != nil {
 		return ""
 	}
 
 	// Encoding the record again would lose the fields of a later release.
-	signed := bytes.Replace(r.data, []byte(`"signature":"`+r.Signature+`",`), nil, 1)
-	if !ed25519.Verify(key, signed, signature) {
+	signed := bytes.Replace(data, []byte(`"signature":"`+signature+`",`), nil, 1)
+	if !ed25519.Verify(key, signed, decoded) {
 		return ""
 	}
-	return r.Signer
+	return signer
 }
 
 // isUnsigned reports whether the record is intact, and claims no signer.

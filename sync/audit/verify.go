@@ -40,12 +40,39 @@ type Finding struct {
 	Text     string `json:"text"` // a sentence
 }
 
-// Verify checks the trail for tampering, and returns the findings sorted by cluster and sequence number. An intact trail has
-// none.
-func (t Trail) Verify() []Finding {
+// A Report is the result of [Trail.Verify].
+type Report struct {
+	// Findings are sorted by cluster and sequence number. An intact trail has none.
+	Findings []Finding `json:"findings"`
+	// Unproven are the clusters whose service has reported records of another key, sorted. That key is a forger's, or the move to
+	// another shard has overlapped. A key that takes over without such a report is only a caveat.
+	Unproven []string `json:"unproven"`
+	// Caveats are sentences about what cannot be judged. An intact trail can have them.
+	Caveats []string `json:"notes"`
+	// Heads name each cluster's newest record, sorted by cluster. An operator who stores them elsewhere can later detect that the
+	// whole trail was rewritten.
+	Heads []Link `json:"heads"`
+}
+
+// Verify checks the trail for tampering.
+func (t Trail) Verify() Report {
+	var report Report
+	if t.IsShallow {
+		report.Caveats = append(report.Caveats, "this clone lacks the history of the notes, which shows deleted records; "+
+			"fetch it: git fetch --unshallow origin "+Ref)
+	}
+
 	v := newVerifier(t)
+	isReport := func(record hashedRecord) bool { return record.Trigger == triggerInspection && record.Result == Noticed }
 	for _, cluster := range slices.Sorted(maps.Keys(v.chains)) {
-		v.checkClusterChain(cluster, v.chains[cluster])
+		chain := v.chains[cluster]
+		v.checkClusterChain(cluster, chain)
+
+		report.Caveats = append(report.Caveats, t.listCaveats(cluster, chain)...)
+		report.Heads = append(report.Heads, *chain[len(chain)-1].link())
+		if slices.ContainsFunc(chain, isReport) {
+			report.Unproven = append(report.Unproven, cluster)
+		}
 	}
 	v.checkGlobalChain()
 	v.checkCommitNotes()
@@ -54,52 +81,28 @@ func (t Trail) Verify() []Finding {
 	slices.SortFunc(v.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Text, b.Text))
 	})
-	return slices.Compact(v.findings)
+	report.Findings = slices.Compact(v.findings)
+	return report
 }
 
-// Caveats returns sentences about what [Trail.Verify] cannot judge. An intact trail can have them.
-func (t Trail) Caveats() []string {
-	var caveats []string
-	if t.IsShallow {
-		caveats = append(caveats, "this clone lacks the history of the notes, which shows deleted records; "+
-			"fetch it: git fetch --unshallow origin "+Ref)
+func (t Trail) listCaveats(cluster string, chain []hashedRecord) (caveats []string) {
+	if unsigned := listUnsignedStart(chain); len(unsigned) > 0 {
+		caveats = append(caveats, "no key proves who wrote "+nameRecords(unsigned)+", with which the log begins unsigned")
+	}
+	caveats = append(caveats, describeSigners(chain)...)
+
+	for _, entry := range groupRecords(chain) {
+		if !entry.Gap.IsZero() {
+			caveats = append(caveats, fmt.Sprintf("record %d of %s is incomplete: %s", entry.Sequence, cluster, entry.Gap.Reason))
+		}
 	}
 
-	chains := newVerifier(t).chains
-	for _, cluster := range slices.Sorted(maps.Keys(chains)) {
-		chain := chains[cluster]
-		if unsigned := listUnsignedStart(chain); len(unsigned) > 0 {
-			caveats = append(caveats, "no key proves who wrote "+nameRecords(unsigned)+", with which the log begins unsigned")
-		}
-		caveats = append(caveats, describeSigners(chain)...)
-
-		for _, entry := range groupRecords(chain) {
-			if !entry.Gap.IsZero() {
-				caveats = append(caveats, fmt.Sprintf("record %d of %s is incomplete: %s", entry.Sequence, cluster, entry.Gap.Reason))
-			}
-		}
-
-		// A shallow clone lacks nearly all commits, so only the first is named.
-		if i := slices.IndexFunc(chain, t.lacksCommit); i >= 0 {
-			caveats = append(caveats, fmt.Sprintf("record %d of %s is about commit %.12s, which is not in this clone",
-				chain[i].Sequence, cluster, chain[i].Commit))
-		}
+	// A shallow clone lacks nearly all commits, so only the first is named.
+	if i := slices.IndexFunc(chain, t.lacksCommit); i >= 0 {
+		caveats = append(caveats, fmt.Sprintf("record %d of %s is about commit %.12s, which is not in this clone",
+			chain[i].Sequence, cluster, chain[i].Commit))
 	}
 	return caveats
-}
-
-// ListUnproven returns the clusters whose service has reported records of another key, sorted. That key is a forger's, or the move
-// to another shard has overlapped. A key that takes over without such a report is only a caveat.
-func (t Trail) ListUnproven() (clusters []string) {
-	isReport := func(record hashedRecord) bool { return record.Trigger == triggerInspection && record.Result == Noticed }
-	for cluster, chain := range newVerifier(t).chains {
-		if slices.ContainsFunc(chain, isReport) {
-			clusters = append(clusters, cluster)
-		}
-	}
-
-	slices.Sort(clusters)
-	return clusters
 }
 
 func (t Trail) lacksCommit(record hashedRecord) bool {
@@ -187,7 +190,7 @@ func (v *verifier) decodeRecords() {
 
 		hashed := hashedRecord{Record: record, SHA256: sha256Hex([]byte(text))}
 		if record.Cluster == cluster && record.Sequence == sequence {
-			hashed.data = data[:len(text)]
+			hashed = newHashedRecord(record, data[:len(text)])
 		}
 		hashed.Cluster = cluster
 		hashed.Sequence = sequence

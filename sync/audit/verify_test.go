@@ -99,10 +99,10 @@ func (t Trail) copy() Trail {
 
 func TestUntamperedTrailHasNoFindings(t *testing.T) {
 	trail := trailOf(t, 25, "ha.example.com", "small.example.com", "repository")
-	if found := trail.Verify(); len(found) > 0 {
+	if found := trail.Verify().Findings; len(found) > 0 {
 		t.Errorf("findings = %v, want none", found)
 	}
-	if found := (Trail{}).Verify(); len(found) > 0 {
+	if found := (Trail{}).Verify().Findings; len(found) > 0 {
 		t.Errorf("empty trail: findings = %v, want none", found)
 	}
 	if n := len(trail.Records()); n != 25 {
@@ -128,7 +128,7 @@ func TestAnySingleMutationIsDetected(t *testing.T) {
 		t.Helper()
 		broken := intact.copy()
 		mutate(broken)
-		if len(broken.Verify()) == 0 {
+		if len(broken.Verify().Findings) == 0 {
 			t.Errorf("Verify did not detect: %s", what)
 		}
 	}
@@ -157,7 +157,7 @@ func TestAnyEditOfAnAuditLineInANoteIsDetected(t *testing.T) {
 			for at := range len(text) - 1 {
 				broken := intact.copy()
 				broken.Notes[commit] = strings.Replace(note, text, text[:at]+"~"+text[at+1:], 1)
-				if len(broken.Verify()) == 0 {
+				if len(broken.Verify().Findings) == 0 {
 					t.Errorf("Verify did not detect a change to byte %d of %q", at, text)
 				}
 			}
@@ -198,7 +198,7 @@ func forge(t *testing.T, intact Trail, cluster string, from int, edit func(*Reco
 func TestRewrittenChainIsDetectedThroughOtherClusters(t *testing.T) {
 	intact := trailOf(t, 9, "ha.example.com", "small.example.com")
 	forged := forge(t, intact, "ha.example.com", 2, func(r *Record) { r.Author = "Eve" })
-	text := fmt.Sprint(forged.Verify())
+	text := fmt.Sprint(forged.Verify().Findings)
 	if !strings.Contains(text, "record 2 of ha.example.com, after which record 2 of small.example.com was written, is missing or was edited") {
 		t.Errorf("the expected finding is missing from %s", text)
 	}
@@ -214,7 +214,7 @@ func TestDroppingTheLastRecordOfAClusterIsDetected(t *testing.T) {
 		for commit := range b.Notes {
 			b.Notes[commit] = ""
 		}
-		if text := fmt.Sprint(b.Verify()); !strings.Contains(text, fmt.Sprintf("record %d of %s", sequence, cluster)) {
+		if text := fmt.Sprint(b.Verify().Findings); !strings.Contains(text, fmt.Sprintf("record %d of %s", sequence, cluster)) {
 			t.Errorf("dropping the last record of %s was not detected; findings: %s", cluster, text)
 		}
 	}
@@ -248,7 +248,7 @@ func TestFindingMessages(t *testing.T) {
 		"no end": {func(b Trail) Trail { delete(b.Files, lastFile); return b }, "audit/last.json, which names the last record, is missing or was edited"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found := c.mutate(intact.copy()).Verify()
+			found := c.mutate(intact.copy()).Verify().Findings
 			if !slices.ContainsFunc(found, func(f Finding) bool { return f.Text == c.want }) {
 				t.Errorf("no %q among %v", c.want, found)
 			}
@@ -280,7 +280,7 @@ func TestForkByIndependentWritersIsDetected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := fmt.Sprint(trail.Verify()); !strings.Contains(text, "the trail forks: record 2 of ha.example.com and record 1 of small.example.com were both written right after record 1 of ha.example.com") {
+	if text := fmt.Sprint(trail.Verify().Findings); !strings.Contains(text, "the trail forks: record 2 of ha.example.com and record 1 of small.example.com were both written right after record 1 of ha.example.com") {
 		t.Errorf("the expected finding is missing from %s", text)
 	}
 }
@@ -326,8 +326,8 @@ func TestRecordsAreShardedIntoFoldersOfAThousand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := trail.Verify(); len(found) > 0 || trail.Heads()[0].Sequence != 1005 {
-		t.Errorf("got findings %v and heads %v, want no findings and sequence 1005", found, trail.Heads())
+	if found := trail.Verify().Findings; len(found) > 0 || trail.Verify().Heads[0].Sequence != 1005 {
+		t.Errorf("got findings %v and heads %v, want no findings and sequence 1005", found, trail.Verify().Heads)
 	}
 }
 
@@ -356,7 +356,7 @@ func FuzzVerify(f *testing.F) {
 	f.Add([]byte(`{}`), lastFile)
 	f.Fuzz(func(t *testing.T, data []byte, name string) {
 		trail := Trail{Files: map[string][]byte{name: data}, Notes: map[string]string{strings.Repeat("a", 40): string(data)}}
-		if len(trail.Verify()) == 0 {
+		if len(trail.Verify().Findings) == 0 {
 			t.Errorf("%q at %q was accepted as a valid trail", data, name)
 		}
 	})
@@ -376,7 +376,7 @@ func TestRandomValidTrailsHaveNoFindings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := trail.Verify(); len(found) > 0 {
+		if found := trail.Verify().Findings; len(found) > 0 {
 			t.Fatalf("findings = %v, want none", found)
 		}
 	}

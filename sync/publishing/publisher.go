@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/metrics"
@@ -27,7 +26,6 @@ type Config struct {
 	Board    *web.Board
 	Metrics  *metrics.Metrics
 	Notifier *notify.Notifier
-	Audit    *recording.Appender
 	Log      *slog.Logger
 	// Access opens the state stores, and Elector names this service in them.
 	Access  *access.Provider
@@ -37,7 +35,7 @@ type Config struct {
 }
 
 // A Publisher stores the current status of each cluster. It sends every change to the UI, the metrics, the notifier, the
-// log, the audit log and the state store, so that they all agree. It is safe for concurrent use.
+// log and the state store, so that they all agree. It is safe for concurrent use.
 type Publisher struct {
 	cfg Config
 
@@ -116,7 +114,6 @@ func (p *Publisher) updateAndPublish(ctx context.Context, cluster string, change
 
 	for _, event := range events {
 		p.logEvent(ctx, current, event)
-		p.cfg.Audit.AppendEvent(current, event)
 	}
 	p.writeToStateStore(ctx, entry, current)
 }

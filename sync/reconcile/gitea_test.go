@@ -332,7 +332,7 @@ func TestGiteaWorkflowFromPullRequestToAuditTrail(t *testing.T) {
 
 	// The audit trail has the records, and passes verification.
 	trail := s.cloneAuditTrail()
-	for _, f := range trail.Verify() {
+	for _, f := range trail.Verify().Findings {
 		t.Errorf("audit: %+v", f)
 	}
 	if n := len(trail.Records()); n < 3 {

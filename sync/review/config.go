@@ -93,8 +93,9 @@ type Config struct {
 	FindPipeline host.PipelineFinder
 	// Shown records what reviewers could see when they approved.
 	Shown *ShownPlans
-	// Rollouts reports how far merged changes have been applied, for the comments on their pull requests.
+	// Rollouts and Board report how far merged changes have been applied. Without them, merged pull requests are not followed.
 	Rollouts Rollouts
+	Board    Board
 
 	// PlanForks enables planning pull requests from forks without a "/quorate plan" command.
 	PlanForks bool

@@ -21,14 +21,17 @@ import (
 // followLimit is how long after a rollout's end the comments on its pull requests are retried.
 const followLimit = 24 * time.Hour
 
-// Rollouts is what a [Service] needs to follow pull requests after their merge.
-type Rollouts struct {
-	// Tracker is nil if merged pull requests are not followed.
-	Tracker *rollouts.Tracker
+// Rollouts has the rollouts that a [Service] follows after the merge of a pull request. [rollouts.Publisher] implements it.
+type Rollouts interface {
+	All() []rollouts.Record
+	Modify(rollouts.Record, func(*rollouts.Record))
 	// FindPullRequests fills in the pull requests of a record's commits, as far as the Git host knows them by now.
-	FindPullRequests func(context.Context, rollouts.Record)
-	// Status returns the current status of a cluster.
-	Status func(cluster string) status.Status
+	FindPullRequests(context.Context, rollouts.Record)
+}
+
+// A Board has the current status of each cluster.
+type Board interface {
+	Status(cluster string) status.Status
 }
 
 // RolloutChanged schedules an update of the comments on merged pull requests. It does not block.
@@ -53,13 +56,13 @@ const mergedHeading = "\n<!-- merged -->\n#### After the merge\n\n"
 // followMerged updates the comments of merged pull requests. It leaves those for later that are still being reviewed, because the plan
 // would overwrite what it adds.
 func (p *progressCommenter) followMerged(ctx context.Context, isBeingReviewed func(number int) bool) {
-	tracker := p.cfg.Rollouts.Tracker
+	tracker := p.cfg.Rollouts
 	if tracker == nil {
 		return
 	}
 
 	for _, record := range slices.DeleteFunc(tracker.All(), isReported) {
-		p.cfg.Rollouts.FindPullRequests(ctx, record)
+		tracker.FindPullRequests(ctx, record)
 	}
 
 	// The records are read again, because they may have their pull requests now.
@@ -162,7 +165,7 @@ func (p *progressCommenter) describeCluster(record rollouts.Record, number int) 
 	case !isStillWanted:
 		text = fmt.Sprintf("%s: superseded by commit %.10s", record.Cluster, commits[len(commits)-1].SupersededBy)
 	case record.IsOpen() || record.State == rollouts.Continued:
-		current := p.cfg.Rollouts.Status(record.Cluster)
+		current := p.cfg.Board.Status(record.Cluster)
 		text = statustext.Line(current)
 		explained = current.MainCondition().Describe(record.Cluster)
 		explained.Details = "" // they count minutes, and each change would edit the comment

@@ -44,14 +44,21 @@ func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) 
 		t.Fatal(err)
 	}
 	tracker := rollouts.Open(doc, log, func(string, []rollouts.Record) {})
-	return &progressCommenter{written: map[int]mergedComment{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{
-		Tracker:          tracker,
-		FindPullRequests: func(context.Context, rollouts.Record) {},
-		Status: func(cluster string) status.Status {
-			why := condition.Of(condition.Paused, "cluster", cluster, "why", "<img src=x> @all [a](https://evil.example)\n# title")
-			return status.Status{Name: cluster, Health: health.Report{State: health.Healthy}, Sync: status.Paused, Conditions: []condition.Condition{why}}
-		},
-	}}}
+	cfg := Config{Host: h, Log: log, Rollouts: knownOrigins{tracker}, Board: hostileBoard{}}
+	return &progressCommenter{written: map[int]mergedComment{}, cfg: cfg}
+}
+
+// knownOrigins has records whose pull requests are all known.
+type knownOrigins struct{ *rollouts.Tracker }
+
+func (knownOrigins) FindPullRequests(context.Context, rollouts.Record) {}
+
+// hostileBoard says that each cluster is paused, for a reason that has markup.
+type hostileBoard struct{}
+
+func (hostileBoard) Status(cluster string) status.Status {
+	why := condition.Of(condition.Paused, "cluster", cluster, "why", "<img src=x> @all [a](https://evil.example)\n# title")
+	return status.Status{Name: cluster, Health: health.Report{State: health.Healthy}, Sync: status.Paused, Conditions: []condition.Condition{why}}
 }
 
 func TestTheResultWaitsForAReviewThatWouldOverwriteIt(t *testing.T) {
@@ -82,7 +89,7 @@ func TestTheCommentKeepsThePlanAndAddsTheStatusAndThenTheResult(t *testing.T) {
 	for range 3 {
 		s.followMerged(t.Context(), func(int) bool { return false })
 	}
-	s.cfg.Rollouts.Tracker.Modify(record, func(r *rollouts.Record) { r.State, r.Ended = rollouts.Succeeded, time.Now() })
+	s.cfg.Rollouts.Modify(record, func(r *rollouts.Record) { r.State, r.Ended = rollouts.Succeeded, time.Now() })
 	for range 3 {
 		clear(s.written) // as after a restart
 		s.followMerged(t.Context(), func(int) bool { return false })

@@ -44,7 +44,7 @@ type Approvals interface {
 
 // A Publisher keeps a [Tracker] up to date, and publishes the starts and ends of its rollouts. All exported fields are required.
 type Publisher struct {
-	Tracker   *Tracker
+	*Tracker
 	Changelog *changelog.Reader
 	Host      host.Host
 	// Branch is the branch into which pull requests are merged.

@@ -41,6 +41,16 @@ type Event struct {
 	Ends []EventKind `json:"ends,omitempty"`
 }
 
+// An Occurrence is an [Event] of one cluster, as the audit log records it.
+type Occurrence struct {
+	// ID is that of the audit record.
+	ID      string    `json:"id"`
+	Cluster string    `json:"cluster"`
+	Commit  string    `json:"commit"`
+	At      time.Time `json:"at"`
+	Event   Event     `json:"event"`
+}
+
 func newEvent(kind EventKind, why condition.Condition, since time.Time) Event {
 	return Event{
 		Kind:      kind,

@@ -39,6 +39,7 @@ func BenchmarkFleet(b *testing.B) {
 		{"check", "1 10 100", benchmarkCheck},
 		{"rollouts", "100", benchmarkRollouts},
 		{"day", "100", benchmarkDay},
+		{"interfaces", "3 30", benchmarkInterfaces},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
 			var columns []*column

@@ -67,20 +67,37 @@ type planRun struct {
 	trips     int
 }
 
+// An exit is how a program has ended.
+type exit struct {
+	code   int
+	output string
+}
+
 func (s *spanRecorder) run(env []string, wantCode int, wantOutput, program string, args ...string) planRun {
+	run, got := s.runAny(env, program, args...)
+	if got.code != wantCode || !strings.Contains(got.output, wantOutput) {
+		s.fleet.t.Fatalf("%s %v: exit code %d, want %d and %q:\n%s", program, args, got.code, wantCode, wantOutput, got.output)
+	}
+	return run
+}
+
+// runAny runs a program that may fail.
+func (s *spanRecorder) runAny(env []string, program string, args ...string) (planRun, exit) {
 	cmd := exec.CommandContext(s.fleet.t.Context(), program, args...)
 	cmd.Env = env
 	began := time.Now()
 	output, err := cmd.CombinedOutput()
 	wall := time.Since(began)
-	if cmd.ProcessState.ExitCode() != wantCode || !strings.Contains(string(output), wantOutput) {
-		s.fleet.t.Fatalf("%s %v: %v, want exit code %d and %q:\n%s", program, args, err, wantCode, wantOutput, output)
+	if cmd.ProcessState == nil {
+		s.fleet.t.Fatal(err)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	trips := countRoundTrips(s.spans)
 	s.spans = nil
-	return planRun{wall, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), s.fleet.TakeCalls(), trips}
+	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	return planRun{wall, cpu, s.fleet.TakeCalls(), trips}, exit{cmd.ProcessState.ExitCode(), string(output)}
 }
 
 // benchmarkPlan plans one cluster of the fleet alternately with the real kops and with bin/quorate. Only AWS is simulated. kops

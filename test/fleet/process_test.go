@@ -3,6 +3,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,6 +46,8 @@ func TestMain(m *testing.M) {
 // settings is the configuration that the benchmark passes to the service's process.
 type settings struct {
 	Template, Repository, StateDir, Proxy string
+	// Endpoint, if set, is the one that the fleet was generated at. Listen is the address of the UI.
+	Endpoint, Listen string
 	// Interval is the time between two checks of a cluster.
 	Interval  time.Duration
 	Parallel  int
@@ -57,7 +60,7 @@ const defaultInterval = 10 * time.Minute
 // apply copies the settings to cfg, and scales the schedule to the interval. Timeouts, leases and cache lifetimes are not scaled.
 func (s settings) apply(cfg *sync.Config) {
 	cfg.Parallel, cfg.Access.Proxy = s.Parallel, s.Proxy
-	cfg.Access.RateLimit = s.RateLimit
+	cfg.Access.RateLimit, cfg.Web.Address = s.RateLimit, s.Listen
 	cfg.Schedule.Drift, cfg.Schedule.Poll = "@every "+s.Interval.String(), s.Interval/20
 	cfg.Schedule.DriftJitter = time.Nanosecond // with @every, jitter would lengthen each interval
 }
@@ -83,6 +86,9 @@ type message struct {
 	Usage *usage
 }
 
+// listening is the type of the event whose text is the URL of the UI.
+const listening EventType = "listening"
+
 const samplingInterval = 50 * time.Millisecond
 
 // runServiceProcess reads commands from file descriptor 3, and writes messages to file descriptor 4.
@@ -95,6 +101,7 @@ func runServiceProcess(encoded string) error {
 	if err != nil {
 		return err
 	}
+	template.Endpoint = cmp.Or(s.Endpoint, template.Endpoint)
 	var writing gosync.Mutex
 	in, out := json.NewDecoder(os.NewFile(3, "commands")), json.NewEncoder(os.NewFile(4, "messages"))
 	send := func(m message) {
@@ -104,6 +111,7 @@ func runServiceProcess(encoded string) error {
 	}
 	cfg := newServiceConfig(template, s.Repository, s.StateDir, func(e Event) { send(message{Event: &e}) })
 	s.apply(&cfg)
+	cfg.Listeners.OnListen = func(url string) { send(message{Event: &Event{Type: listening, Text: url}}) }
 	service, err := sync.New(cfg)
 	if err != nil {
 		return err
@@ -166,6 +174,8 @@ type process struct {
 	*Events
 	commands *json.Encoder
 	usages   chan usage
+	// proxy is the URL through which the API servers can be reached.
+	proxy string
 
 	mu   gosync.Mutex
 	peak usage
@@ -215,7 +225,7 @@ func (f *Fleet) startProcess(s settings) *process {
 	childCommands.Close()
 	childMessages.Close()
 
-	p := &process{Events: newEvents(t), commands: json.NewEncoder(commands), usages: make(chan usage, 1)}
+	p := &process{Events: newEvents(t), commands: json.NewEncoder(commands), usages: make(chan usage, 1), proxy: s.Proxy}
 	go p.receive(messages)
 	go p.samplePeaks(t.Context(), cmd.Process.Pid)
 	return p

@@ -87,7 +87,7 @@ func (w *world) readTrail() audit.Trail {
 }
 
 func failsVerification(_ *world, trail audit.Trail) string {
-	if findings := trail.Verify(); len(findings) > 0 {
+	if findings := trail.Verify().Findings; len(findings) > 0 {
 		return "nobody has touched the audit log, and it fails its verification: " + findings[0].Text
 	}
 	return ""

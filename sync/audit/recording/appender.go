@@ -53,24 +53,26 @@ func (a *Appender) AppendDrift(cluster, commit string, result reconcile.Result) 
 }
 
 // AppendEvent writes a change of status to the audit log, which the next poll pushes.
-func (a *Appender) AppendEvent(current status.Status, event status.Event) {
-	if !a.isEnabled() || current.Commit == "" { // an audit record needs a commit
+func (a *Appender) AppendEvent(occurrence status.Occurrence) {
+	if !a.isEnabled() || occurrence.Commit == "" { // an audit record needs a commit
 		return
 	}
 
+	event := occurrence.Event
 	prefix := string(event.Kind) + ": "
 	record := audit.Record{
-		Cluster:     current.Name,
-		Commit:      current.Commit,
+		ID:          occurrence.ID,
+		Cluster:     occurrence.Cluster,
+		Commit:      occurrence.Commit,
 		Result:      audit.StatusChanged,
 		Maintenance: true,
 		Reason:      prefix + strings.TrimPrefix(event.Cause, prefix),
 		Code:        string(event.Code),
 		Began:       event.Since,
-		Ended:       time.Now(),
+		Ended:       occurrence.At,
 	}
 	if err := a.Append(record); err != nil {
-		a.log.Warn("cannot save the audit record of a change of status", "cluster", current.Name, "error", err)
+		a.log.Warn("cannot save the audit record of a change of status", "cluster", occurrence.Cluster, "error", err)
 	}
 }
 

@@ -68,6 +68,8 @@ type savedState struct {
 	Problems map[string][]Notice `json:"problems"`
 	// Environments has the last known environment of each cluster, for times when the rules or its manifests cannot be read.
 	Environments map[string]string `json:"environments"`
+	// Unrecorded has the events that wait for the journal, oldest first.
+	Unrecorded []status.Occurrence `json:"unrecorded,omitempty"`
 }
 
 // loadState reads the state that an earlier process saved.
@@ -85,6 +87,7 @@ func loadState(doc *state.Document) savedState {
 	maps.Copy(saved.Outbox, stored.Outbox)
 	maps.Copy(saved.Problems, stored.Problems)
 	maps.Copy(saved.Environments, stored.Environments)
+	saved.Unrecorded = stored.Unrecorded
 	return saved
 }
 

@@ -46,6 +46,8 @@ type Config struct {
 	State *state.Document
 	// Outbox delivers the notices.
 	Outbox *outbox.Outbox
+	// Journal, if set, gets each event of a cluster once.
+	Journal Journal
 	// PageURL, if set, returns the URL of the web UI's page for a cluster and a commit.
 	PageURL func(cluster, commit string) string
 	// Rollout, if set, returns the cluster's latest rollout, or a zero record if it has none.
@@ -65,6 +67,8 @@ type Notifier struct {
 	saved savedState
 	// queues has the queue of each route, by its [outboxKey].
 	queues map[string]*outbox.Queue[Notice]
+	// journal has the events that cfg.Journal lacks.
+	journal *outbox.Queue[status.Occurrence]
 	// warned has the lines whose unknown environments this process has reported, by [Route.Source].
 	warned map[string]bool
 }
@@ -85,13 +89,15 @@ func New(cfg Config) *Notifier {
 	n.store.Lock()
 	defer n.store.Unlock()
 	n.currentRoutes()
-	n.saved.Outbox = nil // the queues have taken these notices
+	n.journal = n.openJournalQueue()
+	n.saved.Outbox, n.saved.Unrecorded = nil, nil // the queues have taken these
 	return n
 }
 
 // withQueues returns the state to save. n.store must be locked.
 func (n *Notifier) withQueues() savedState {
 	saved := n.saved
+	saved.Unrecorded = n.journal.Contents()
 	saved.Outbox = map[string][]queuedNotice{}
 	for key, queue := range n.queues {
 		for _, message := range queue.Messages() {
@@ -128,8 +134,8 @@ func (n *Notifier) currentRoutes() []Route {
 	return n.cfg.Routes
 }
 
-// Observe must be called with every new status of a cluster. It queues a notification for each event that the status reveals,
-// such as a new problem or a recovery, and returns the events. It saves the queue, but does not wait for delivery.
+// Observe must be called with every new status of a cluster. It queues each event that the status reveals, such as a new problem or a
+// recovery, for the receivers and the journal, and returns the events. It saves the queues, but does not wait for delivery.
 func (n *Notifier) Observe(s status.Status) []status.Event {
 	latest := n.findLatestRollout(s)
 
@@ -152,6 +158,7 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 		}
 		notice.URL = n.pageURL(notice)
 		n.enqueueEvent(notice, event.Ends)
+		n.enqueueForJournal(s, event)
 	}
 
 	n.saved.Clusters[s.Name] = incidents
