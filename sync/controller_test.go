@@ -36,6 +36,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
@@ -213,7 +214,11 @@ func (env *testEnv) run(_ context.Context, t task) reconcile.Result {
 	}
 	env.runs = append(env.runs, t.commit[:1]+" "+c.Name)
 	if result := env.results[c.Name]; result != nil {
-		return built(result())
+		got := result()
+		if got.Status.Sync != "" {
+			return got
+		}
+		return built(got)
 	}
 	return built(reconcile.Result{Planned: planning.Planned{Cluster: c}})
 }
@@ -733,6 +738,38 @@ func TestNoCommitStaysPending(t *testing.T) {
 		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit cccccccccc before its rollout ended; that commit gets the result"
 		if diff := cmp.Diff([]string{"a " + superseded, "b " + superseded, "c " + done, "d " + done}, got); diff != "" {
 			t.Errorf("final statuses (-want +got):\n%s", diff)
+		}
+	})
+}
+
+func TestASupersededCommitFailsWhenAHaltBlamesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const cluster = "one.example.com"
+		bad := strings.Repeat("a", 40)
+		env := &testEnv{results: map[string]func() reconcile.Result{cluster: waitingResult("a node boots")}}
+		env.branch.push("a", map[string]string{"one": manifestNamed(cluster)})
+		startController(t, env)
+		time.Sleep(time.Minute)
+		env.branch.push("b", map[string]string{"one": strings.Replace(manifestNamed(cluster), "maxSize: 6", "maxSize: 7", 1)})
+		time.Sleep(time.Minute)
+
+		env.mu.Lock()
+		env.results[cluster] = func() reconcile.Result {
+			result := built(waitingResult("a node has not joined")())
+			result.Status.Sync = status.Blocked
+			result.Status.Operation.Halted, result.Status.Operation.HaltedBy = true, bad
+			return result
+		}
+		env.mu.Unlock()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+
+		got := map[string]commitstatus.State{}
+		for _, posted := range env.poster.Statuses(bad) {
+			got[posted.Context] = posted.State
+		}
+		if got["quorate/apply/"+cluster] != commitstatus.Failure || got["quorate/apply"] != commitstatus.Failure {
+			t.Errorf("the statuses of the blamed commit are %v, want failures", got)
 		}
 	})
 }

@@ -140,6 +140,7 @@ func (r *Reporter) reportPlannedResult(ctx context.Context, run Reconcile, resul
 		run.cluster.supersededBy = run.commit
 		r.endPending(ctx, run.commit, run.want, reported)
 	}
+	r.reportBlame(ctx, run, result.Status.Operation.HaltedBy, reported)
 	r.reportDrift(ctx, run, result)
 	return reported
 }

@@ -38,6 +38,25 @@ func (r *Reporter) endPending(ctx context.Context, commit string, want desired.C
 	}
 }
 
+// reportBlame gives the failure of a halt to the earlier commit that has caused it. Say that a commit sets a bad image, and another
+// adds a label before the first new node has failed. The first was marked as superseded, and would stay green.
+func (r *Reporter) reportBlame(ctx context.Context, run Reconcile, blamed string, reported applyStatus) {
+	if blamed == "" || blamed == run.commit || reported.state != commitstatus.Failure {
+		return
+	}
+
+	isGreen := func(posted commitstatus.Status) bool {
+		return posted.Context == applyContext(run.want.Name) && posted.State == commitstatus.Success
+	}
+	if !slices.ContainsFunc(r.cfg.Posted.Statuses(blamed), isGreen) {
+		return
+	}
+
+	r.postApplyStatus(ctx, blamed, run.want.Name, reported)
+	state, text := summarizeStates(map[string]commitstatus.State{run.want.Name: reported.state})
+	r.PostState(ctx, blamed, r.rollUpContext(), state, text)
+}
+
 // A digestKey is a commit and the default state store, on which the digests also depend.
 type digestKey struct{ commit, store string }
 

@@ -49,7 +49,7 @@ func startGitHost(r *monorepo) *gitHost {
 
 	server := httptest.NewServer(mux)
 	r.t.Cleanup(server.Close)
-	h.url = server.URL + "/acme/clusters.git"
+	h.url = server.URL + "/acme/" + filepath.Base(r.dir)
 	return h
 }
 

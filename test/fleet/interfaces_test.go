@@ -33,6 +33,10 @@ func benchmarkInterfaces(b *testing.B, clusters int, out *column) {
 			region.Start()
 			audittest.WriteLog(b, f.Repository, f.Names, records)
 
+			local := f.Repository
+			audittest.Git(b, local, "", "config", "http.receivepack", "true")
+			f.Repository = startGitHost(&monorepo{t: b, dir: local}).url
+
 			var ui string
 			p := f.startProcess(settings{Interval: 100 * time.Hour, Endpoint: endpoint, Listen: "127.0.0.1:0"})
 			p.Await("the UI listens", time.Minute, func(e Event) bool {
@@ -63,18 +67,27 @@ func measurePages(f *Fleet, p *process, ui, size string, out *column) {
 		return body
 	}
 
-	commit := audittest.Git(f.t, f.Repository, "", "rev-parse", "main")
+	commit := f.git.parents[0].String()
 	recordOf := map[string]string{}
 	for _, name := range f.Names {
 		var page struct {
-			History struct{ Entries []audit.Entry }
+			History struct {
+				Entries    []audit.Entry
+				Incomplete string
+			}
 		}
-		check(f.t, json.Unmarshal(get("/api/runs/"+name), &page))
-		if len(page.History.Entries) < 3 {
-			f.t.Fatalf("the history of %s has %d entries, and lacks the generated ones", name, len(page.History.Entries))
+
+		// A service that has just started is still downloading the notes, and says so.
+		for ticks := time.Tick(time.Second); len(page.History.Entries) < 3; <-ticks {
+			page.History.Incomplete = ""
+			check(f.t, json.Unmarshal(get("/api/runs/"+name), &page))
+			if len(page.History.Entries) < 3 && page.History.Incomplete == "" {
+				f.t.Fatalf("the history of %s has %d entries, and does not say that it is incomplete", name, len(page.History.Entries))
+			}
 		}
 		recordOf[name] = page.History.Entries[len(page.History.Entries)/2].ID
 	}
+	out.add("from the start until the history is there, "+size+": CPU s", "%.1f", p.send(command{}).CPU.Seconds())
 
 	measure := func(label string, path func(cluster string) string) {
 		const requests = 30
@@ -113,6 +126,7 @@ func measureCommands(recorder *spanRecorder, p *process, ui, endpoint string, ou
 	}
 	env = appendEnvironment(appendEnvironment(env, awsEnvironment(endpoint)), kopsEnvironment(endpoint))
 	recorder.run(env, 0, "", quorate, "plan", dir)
+	recorder.run(env, 0, "", quorate, "validate", dir)
 
 	name := f.Names[0]
 	for _, command := range []struct {

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"sync"
@@ -289,6 +290,9 @@ func (c serverConn) Read(b []byte) (int, error) {
 	for discarded := false; ; discarded = true {
 		n, err := c.Conn.Read(b)
 		switch {
+		case os.IsTimeout(err):
+			// net/http interrupts a read to upgrade a connection. After bufconn's own error, TLS would never read again.
+			return 0, os.ErrDeadlineExceeded
 		case err != nil:
 			return 0, err
 		case c.local.cluster.currentFaults().isDead(c.local.member):
