@@ -9,9 +9,11 @@ import (
 
 	"github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/go-git/go-git/v5/plumbing/cache"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
 	"github.com/go-git/go-git/v5/storage"
+	"github.com/go-git/go-git/v5/storage/filesystem"
 )
 
 // ErrNoNotes means that a clone does not have the notes ref. git does not fetch notes by default.
@@ -38,7 +40,11 @@ func OpenArchive(dir string) (*Archive, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open clone %s: %w", dir, err)
 	}
-	return &Archive{dir: dir, store: repo.Storer}, nil
+
+	// By default go-git opens a pack anew for each object, which costs more than to read it. The garbage collector closes these.
+	files := repo.Storer.(*filesystem.Storage).Filesystem() // always this type for a repository opened by path
+	options := filesystem.Options{MaxOpenDescriptors: 16}
+	return &Archive{dir: dir, store: filesystem.NewStorageWithOptions(files, cache.NewObjectLRUDefault(), options)}, nil
 }
 
 // WorkingCopyHead returns the HEAD commit of the working copy that contains dir, or "" if there is none.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -214,14 +213,11 @@ func (d *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plum
 		return err
 	}
 
-	names := maps.Clone(before)
-	maps.Copy(names, after)
-	for name := range names {
+	for _, name := range listChangedNames(before, after) {
 		oldEntry := before[name]
 		newEntry := after[name]
 		entryPath := path.Join(dir, name)
-		isExcluded := d.include != nil && !d.include(entryPath)
-		if oldEntry == newEntry || isExcluded {
+		if d.include != nil && !d.include(entryPath) {
 			continue
 		}
 
@@ -249,6 +245,21 @@ func (v version) asFile() version {
 		return version{}
 	}
 	return v
+}
+
+// listChangedNames returns the names whose entries differ between two folders.
+func listChangedNames(before, after map[string]version) (names []string) {
+	for name, entry := range before {
+		if entry != after[name] {
+			names = append(names, name)
+		}
+	}
+	for name, entry := range after {
+		if _, existed := before[name]; !existed && entry != (version{}) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // readEntries returns the entries of a tree by name, and charges them to the budget.
