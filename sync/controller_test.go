@@ -742,7 +742,7 @@ func TestNoCommitStaysPending(t *testing.T) {
 	})
 }
 
-func TestASupersededCommitFailsWhenAHaltBlamesIt(t *testing.T) {
+func TestOnlyTheCommitThatAHaltBlamesStaysFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const cluster = "one.example.com"
 		bad := strings.Repeat("a", 40)
@@ -762,15 +762,28 @@ func TestASupersededCommitFailsWhenAHaltBlamesIt(t *testing.T) {
 		}
 		env.mu.Unlock()
 		time.Sleep(time.Minute)
-		synctest.Wait()
 
-		got := map[string]commitstatus.State{}
-		for _, posted := range env.poster.Statuses(bad) {
-			got[posted.Context] = posted.State
+		want := func(commit string, state commitstatus.State) {
+			t.Helper()
+			synctest.Wait()
+			got := map[string]commitstatus.State{}
+			for _, posted := range env.poster.Statuses(strings.Repeat(commit, 40)) {
+				got[posted.Context] = posted.State
+			}
+			if got["quorate/apply/"+cluster] != state || got["quorate/apply"] != state {
+				t.Errorf("the statuses of commit %s are %v, want %s", commit, got, state)
+			}
 		}
-		if got["quorate/apply/"+cluster] != commitstatus.Failure || got["quorate/apply"] != commitstatus.Failure {
-			t.Errorf("the statuses of the blamed commit are %v, want failures", got)
-		}
+		want("a", commitstatus.Failure)
+		want("b", commitstatus.Failure)
+
+		env.mu.Lock()
+		delete(env.results, cluster)
+		env.mu.Unlock()
+		env.branch.push("c", map[string]string{"one": strings.Replace(manifestNamed(cluster), "maxSize: 6", "maxSize: 8", 1)})
+		time.Sleep(time.Minute)
+		want("a", commitstatus.Failure)
+		want("b", commitstatus.Success)
 	})
 }
 

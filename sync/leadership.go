@@ -181,17 +181,19 @@ func (r *repository) isActive(ctx context.Context) bool {
 	return r.service.elector.IsActive(ctx)
 }
 
-// showStandby shows in the health probes and the metrics that this service does not lead. reason says why it could not
+// showStandby shows in the health probes, the metrics and the UI that this service does not lead. reason says why it could not
 // take over. It is empty if another service is known to lead, and the standby's own checks decide.
 func (s *Service) showStandby(reason string) {
 	if reason != "" {
 		s.health.SetUnready("standby: " + reason)
 	}
 	s.metrics.SetLeader(false)
+	s.board.SetStandby(true)
 }
 
-// showLeading shows in the metrics that this service leads.
+// showLeading shows in the metrics and the UI that this service leads.
 func (s *Service) showLeading(r *repository) {
 	s.metrics.SetLeader(true)
+	s.board.SetStandby(false)
 	s.metrics.SetSpool(r.statuses)
 }

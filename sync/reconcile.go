@@ -96,7 +96,13 @@ func (r *repository) publishStatus(ctx context.Context, t task, current status.S
 func (r *repository) handBack(ctx context.Context, removed desired.Cluster) bool {
 	r.publisher.Withdraw(ctx, removed) // first, because a cluster that is handed back is forgotten at once
 	r.audit.ReleaseCluster(removed.Name)
-	return r.publisher.IsHandedBack(ctx, removed)
+	if !r.publisher.IsHandedBack(ctx, removed) {
+		return false
+	}
+
+	_, head := r.controller.Load().Clusters()
+	r.notifier.ResolveRemoval(removed.Name, head)
+	return true
 }
 
 // reconcileWithClaims reserves the S3 folders, names and AWS resources that a cluster's manifests use, and then reconciles it. If

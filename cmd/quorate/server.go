@@ -36,6 +36,7 @@ type serviceClient struct {
 type serviceBoard struct {
 	Head     web.Head
 	Clusters []web.Cluster
+	Standby  string
 }
 
 func (s *serviceClient) addFlags(cmd *cobra.Command) {
@@ -113,6 +114,9 @@ func (s *serviceClient) getBoard(ctx context.Context) (serviceBoard, error) {
 	if err := s.getClusters(ctx, &board); err != nil {
 		return serviceBoard{}, fmt.Errorf(
 			"cannot get the status from --server: %w; with a PATH in its place, this command observes the clusters itself", err)
+	}
+	if board.Standby != "" {
+		return serviceBoard{}, errors.New(printable.Line(board.Standby))
 	}
 	return board, nil
 }

@@ -112,6 +112,8 @@ type Cluster struct {
 	wait waitState
 	// supersededBy is the last commit for which the pending statuses of earlier commits were ended.
 	supersededBy string
+	// heldUpCommit is the last commit that has failed only because of the halt of an earlier one.
+	heldUpCommit string
 	// noDriftCommit is the commit whose last drift status is "no drift".
 	noDriftCommit string
 	// changeSummary caches a text such as "applied 3 changes; " for the status of changeSummaryCommit.

@@ -111,22 +111,25 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 // endRollUps gives the pending roll-up of each earlier commit a final state, once none of that commit's clusters is pending.
 func (r *Reporter) endRollUps(ctx context.Context, head string) {
 	for _, old := range r.cfg.Posted.Pending() {
-		if old.Context != r.rollUpContext() || old.Commit == head {
-			continue
-		}
-
-		state := commitstatus.Success
-		pending := false
-		for _, posted := range r.cfg.Posted.Statuses(old.Commit) {
-			if strings.HasPrefix(posted.Context, applyContext("")) {
-				state = worseState(state, posted.State)
-				pending = pending || posted.State == commitstatus.Pending
-			}
-		}
-
-		if !pending {
-			text := fmt.Sprintf("no longer in progress; commit %s has the current state", printable.ShortHash(head))
-			r.PostState(ctx, old.Commit, old.Context, state, text)
+		if old.Context == r.rollUpContext() && old.Commit != head {
+			r.endRollUp(ctx, old.Commit, head)
 		}
 	}
+}
+
+// endRollUp gives the roll-up of an earlier commit the worst state of that commit's clusters, unless one of them is pending.
+func (r *Reporter) endRollUp(ctx context.Context, commit, head string) {
+	state := commitstatus.Success
+	for _, posted := range r.cfg.Posted.Statuses(commit) {
+		if !strings.HasPrefix(posted.Context, applyContext("")) {
+			continue
+		}
+		if posted.State == commitstatus.Pending {
+			return
+		}
+		state = worseState(state, posted.State)
+	}
+
+	text := fmt.Sprintf("no longer in progress; commit %s has the current state", printable.ShortHash(head))
+	r.PostState(ctx, commit, r.rollUpContext(), state, text)
 }

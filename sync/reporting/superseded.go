@@ -15,11 +15,6 @@ import (
 // commit. A commit with another change is immediately marked as superseded. That is posted as a success, because its author did
 // nothing wrong and no Git host has a state for it.
 func (r *Reporter) endPending(ctx context.Context, commit string, want desired.Cluster, reported applyStatus) {
-	superseded := applyStatus{
-		state: commitstatus.Success,
-		text:  fmt.Sprintf("superseded by commit %s before its rollout ended; that commit gets the result", printable.ShortHash(commit)),
-	}
-
 	commits := []string{commit}
 	for _, old := range slices.Backward(r.cfg.Posted.Pending()) {
 		if old.Context != applyContext(want.Name) || old.Commit == commit {
@@ -28,7 +23,7 @@ func (r *Reporter) endPending(ctx context.Context, commit string, want desired.C
 
 		switch {
 		case r.digestAt(old.Commit, want.Name) != want.SpecDigest:
-			r.postApplyStatus(ctx, old.Commit, want.Name, superseded)
+			r.postApplyStatus(ctx, old.Commit, want.Name, newSupersededStatus(commit))
 		case reported.state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
 			reported.summary = r.summarizeChanges(ctx, want, reported.state, commits...)
@@ -38,12 +33,25 @@ func (r *Reporter) endPending(ctx context.Context, commit string, want desired.C
 	}
 }
 
+func newSupersededStatus(by string) applyStatus {
+	text := fmt.Sprintf("superseded by commit %s before its rollout ended; that commit gets the result", printable.ShortHash(by))
+	return applyStatus{state: commitstatus.Success, text: text}
+}
+
 // reportBlame gives the failure of a halt to the earlier commit that has caused it. Say that a commit sets a bad image, and another
-// adds a label before the first new node has failed. The first was marked as superseded, and would stay green.
+// adds a label before the first new node has failed. The first was marked as superseded, and would stay green. The second
+// fails only while it is the head.
 func (r *Reporter) reportBlame(ctx context.Context, run Reconcile, blamed string, reported applyStatus) {
+	if heldUp := run.cluster.heldUpCommit; heldUp != "" && heldUp != run.commit {
+		r.postApplyStatus(ctx, heldUp, run.want.Name, newSupersededStatus(run.commit))
+		r.endRollUp(ctx, heldUp, run.commit)
+	}
+
+	run.cluster.heldUpCommit = ""
 	if blamed == "" || blamed == run.commit || reported.state != commitstatus.Failure {
 		return
 	}
+	run.cluster.heldUpCommit = run.commit
 
 	isGreen := func(posted commitstatus.Status) bool {
 		return posted.Context == applyContext(run.want.Name) && posted.State == commitstatus.Success
@@ -53,8 +61,7 @@ func (r *Reporter) reportBlame(ctx context.Context, run Reconcile, blamed string
 	}
 
 	r.postApplyStatus(ctx, blamed, run.want.Name, reported)
-	state, text := summarizeStates(map[string]commitstatus.State{run.want.Name: reported.state})
-	r.PostState(ctx, blamed, r.rollUpContext(), state, text)
+	r.endRollUp(ctx, blamed, run.commit)
 }
 
 // A digestKey is a commit and the default state store, on which the digests also depend.

@@ -122,6 +122,22 @@ func (i *Incidents) Observe(s Status, now time.Time) []Event {
 	return append(events, i.Sync.observe(s, isStillUnhealthy, now)...)
 }
 
+// ResolveRemoval closes the reported problem that a cluster's manifests are gone, and returns its recovery. It is for a cluster that
+// has been handed back, which gets no further status. Its other problems are not known to be over.
+func (i *Incidents) ResolveRemoval(now time.Time) (Event, bool) {
+	for key, open := range i.Sync.Open {
+		if open.Sent.Code == condition.CodeManifestGone {
+			delete(i.Sync.Open, key)
+
+			recovery := open.Sent.recoveryAt(now)
+			recovery.Cause = "its manifest is gone from the branch, and the cluster has been handed back"
+			recovery.MessageID = ""
+			return recovery, true
+		}
+	}
+	return Event{}, false
+}
+
 // ResolveFailures closes the reported failures of reconciles, and returns their recoveries. It is for a caller that knows that
 // their cause is gone, and will see no further status.
 func (i *Incidents) ResolveFailures(now time.Time) []Event {

@@ -5,7 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
@@ -60,4 +65,25 @@ func TestTheJournalGetsAnEventOnceWhereverTheServiceIsKilled(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAHandBackEndsTheProblemOfTheRemovedManifest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		receiver := &fakeReceiver{}
+		n, _ := newTestNotifier(t, []Receiver{receiver}, filepath.Join(t.TempDir(), "said.json"), t.Output())
+		journal := &fakeJournal{kinds: map[string]status.EventKind{}}
+		n.cfg.Journal = journal
+
+		gone := status.Status{Name: ha, Commit: "abc", Sync: status.Blocked, Conditions: []condition.Condition{condition.Of(condition.ManifestGone)}}
+		n.Observe(gone)
+		time.Sleep(time.Hour)
+		n.Observe(gone)
+		n.ResolveRemoval(ha, "abc")
+		n.ResolveRemoval(ha, "abc")
+		deliverOnce(t, n)
+
+		if diff := cmp.Diff([]string{"blocked", "recovered"}, receiver.got); diff != "" || len(journal.kinds) != 2 {
+			t.Errorf("the journal has %v, and the notifications differ (-want +got):\n%s", journal.kinds, diff)
+		}
+	})
 }

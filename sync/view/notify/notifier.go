@@ -187,6 +187,27 @@ func (n *Notifier) ResolveFailures() {
 	n.saveState()
 }
 
+// ResolveRemoval queues the recovery of a cluster that has been handed back. See [status.Incidents.ResolveRemoval].
+func (n *Notifier) ResolveRemoval(cluster, commit string) {
+	n.store.Lock()
+	defer n.store.Unlock()
+
+	incidents := n.saved.Clusters[cluster]
+	event, wasReported := incidents.ResolveRemoval(time.Now())
+	if !wasReported {
+		return
+	}
+
+	notice := newNotice(cluster, n.place(cluster), event)
+	notice.Commit = commit
+	notice.URL = n.pageURL(notice)
+	n.enqueueEvent(notice, event.Ends)
+	n.enqueueForJournal(status.Status{Name: cluster, Commit: commit}, event)
+
+	n.saved.Clusters[cluster] = incidents
+	n.saveState()
+}
+
 func newNotice(cluster string, place placement, event status.Event) Notice {
 	return Notice{
 		Cluster:   cluster,

@@ -28,9 +28,11 @@ type Board struct {
 	pauses   map[string]*state.Pause
 	checks   map[string]Check
 	head     Head
-	rules    rules.Rules
-	paths    map[string]string // of the last valid manifest, by cluster
-	changed  chan struct{}     // closed and replaced at each change
+	// isStandby is set while another service may lead.
+	isStandby bool
+	rules     rules.Rules
+	paths     map[string]string // of the last valid manifest, by cluster
+	changed   chan struct{}     // closed and replaced at each change
 
 	rollouts map[string][]rollouts.Record // by cluster
 	backups  map[string][]backups.Summary // by cluster
@@ -225,6 +227,30 @@ func (b *Board) SetRollouts(cluster string, records []rollouts.Record) {
 
 // SetAuditFailure shows why the audit log cannot be pushed; the zero condition clears it.
 func (b *Board) SetAuditFailure(why condition.Condition) { b.setWarning(&b.head.Warning, why) }
+
+// standbyText says why a standby that cannot forward requests to the leader has no clusters.
+const standbyText = "This service is a standby, and cannot reach a leader. If that has died, this one takes over within half a minute. " +
+	"Until then, run quorate without --server."
+
+// SetStandby shows whether another service may lead. An empty board would otherwise say that there are no clusters.
+func (b *Board) SetStandby(isStandby bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.isStandby != isStandby {
+		b.isStandby = isStandby
+		b.notifyChangeLocked()
+	}
+}
+
+// explainStandby returns [standbyText] if that is why the board has no clusters, and otherwise "".
+func (b *Board) explainStandby() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.isStandby && len(b.statuses) == 0 {
+		return standbyText
+	}
+	return ""
+}
 
 // SetReviewFailure shows why pull requests cannot be reviewed; the zero condition clears it.
 func (b *Board) SetReviewFailure(why condition.Condition) { b.setWarning(&b.head.ReviewWarning, why) }

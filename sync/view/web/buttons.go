@@ -37,6 +37,10 @@ func (c Config) operatorAction(urls links, available bool, press button) http.Ha
 			http.Error(w, "Only operators may do this, and you are a viewer.", http.StatusForbidden)
 			return
 		}
+		if why := c.Board.explainStandby(); why != "" {
+			http.Error(w, why, http.StatusServiceUnavailable)
+			return
+		}
 		if _, _, known := c.Board.findCluster(cluster); !known || !available {
 			http.Error(w, "The service has no such cluster, or only plans.", http.StatusNotFound)
 			return

@@ -54,6 +54,8 @@ type indexData struct {
 	Head     Head      `json:"head,omitzero"`
 	// Others are clusters that are no longer managed but still have a history.
 	Others []string `json:"others,omitempty"`
+	// Standby, if set, says why there are no clusters.
+	Standby string `json:"standby,omitempty"`
 	// Environments has the same clusters as Clusters. It is empty if quorate.yaml has no environments.
 	Environments []environmentGroup `json:"-"`
 }
@@ -73,6 +75,7 @@ func (b *Board) indexPage() page {
 			Clusters:     append([]Cluster{}, all...), // so that JSON shows [] and not null
 			Head:         head,
 			Others:       others,
+			Standby:      b.explainStandby(),
 			Environments: b.groupByEnvironment(all),
 		},
 	}

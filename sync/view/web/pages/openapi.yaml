@@ -24,6 +24,7 @@ paths:
                   clusters: {type: array, items: {$ref: "#/components/schemas/Cluster"}}
                   head: {$ref: "#/components/schemas/Head"}
                   others: {type: array, items: {type: string}, description: Clusters that are no longer followed and have a history}
+                  standby: {type: string, description: Set if there are no clusters because this service is a standby and cannot reach a leader}
         "401": {$ref: "#/components/responses/SignIn"}
   /clusters/{cluster}:
     parameters: [{$ref: "#/components/parameters/Cluster"}]
