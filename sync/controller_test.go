@@ -777,9 +777,6 @@ func TestOnlyTheCommitThatAHaltBlamesStaysFailed(t *testing.T) {
 		want("a", commitstatus.Failure)
 		want("b", commitstatus.Failure)
 
-		env.mu.Lock()
-		delete(env.results, cluster)
-		env.mu.Unlock()
 		env.branch.push("c", map[string]string{"one": strings.Replace(manifestNamed(cluster), "maxSize: 6", "maxSize: 8", 1)})
 		time.Sleep(time.Minute)
 		want("a", commitstatus.Failure)
