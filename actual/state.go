@@ -214,8 +214,10 @@ type APIEndpoint struct {
 type AMI struct {
 	// Exists is false for an image that is deregistered, disabled, or no longer shared with the account.
 	Exists bool
-	// Name is the AMI's name in EC2.
-	Name string
+	// Name is the AMI's name in EC2. With Owner, the ID of an account, it identifies the image in other regions.
+	Name, Owner string
+	// Created is zero if AWS does not say.
+	Created time.Time
 	// Image is the first image name in the manifests that resolves to this AMI, or else the AMI ID. An observed launch template
 	// with this AMI shows it as its image, unless its own group's image name resolves to the AMI.
 	Image string

@@ -32,6 +32,8 @@ type ImageRequest struct {
 	// ClusterRefresh and GroupRefresh are quorate.dev/refresh-image on the Cluster and on the InstanceGroup. A changed value
 	// makes Quorate resolve Name again.
 	ClusterRefresh, GroupRefresh string
+	// Use is the request as other clusters know it.
+	Use ImageUse
 }
 
 // ImageRequests returns one request for each group with a launch template, in the order of the manifests. It returns nil until
@@ -55,6 +57,7 @@ func (c Cluster) ImageRequests() []ImageRequest {
 			Follow:         c.manifest.followsImage(group),
 			ClusterRefresh: c.manifest.annotationValue(refreshImage),
 			GroupRefresh:   group.Metadata.Annotations[annotationPrefix+refreshImage],
+			Use:            c.manifest.imageUse(group),
 		})
 	}
 	return requests
@@ -64,8 +67,7 @@ func (c Cluster) ImageRequests() []ImageRequest {
 func (c Cluster) ImageRefreshes() map[topology.Ref]string {
 	refreshes := map[topology.Ref]string{}
 	for _, group := range c.manifest.groups {
-		own := group.Metadata.Annotations[annotationPrefix+refreshImage]
-		refreshes[c.manifest.groupRef(group)] = c.manifest.annotationValue(refreshImage) + "\n" + own
+		refreshes[c.manifest.groupRef(group)] = c.manifest.imageUse(group).Refresh
 	}
 	return refreshes
 }

@@ -80,6 +80,8 @@ type ImagePin struct {
 	GroupRefresh   string `json:"groupRefresh,omitempty"`
 	// Followed says that quorate.dev/follow-image chose the AMI.
 	Followed bool `json:"followed,omitempty"`
+	// TestedIn is the cluster of an earlier environment that the AMI was promoted from, if any.
+	TestedIn string `json:"testedIn,omitempty"`
 	// Previous is the earlier pin, which the group returns to if the commit that changed the image is reverted. It is kept while
 	// the group still uses its AMI.
 	Previous *ImagePin `json:"previous,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -98,7 +99,14 @@ func (o *discovery) collectAMIs() map[string]actual.AMI {
 	amis := map[string]actual.AMI{}
 	for _, id := range ids {
 		image := o.images.findByID(id)
-		amis[id] = actual.AMI{Exists: image.ImageId != nil, Name: aws.ToString(image.Name), Image: o.imageName("", id)}
+		created, _ := time.Parse(time.RFC3339, aws.ToString(image.CreationDate)) // an image that is gone has none
+		amis[id] = actual.AMI{
+			Exists:  image.ImageId != nil,
+			Name:    aws.ToString(image.Name),
+			Owner:   aws.ToString(image.OwnerId),
+			Created: created,
+			Image:   o.imageName("", id),
+		}
 	}
 	return amis
 }

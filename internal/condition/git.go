@@ -44,6 +44,13 @@ var (
 			"docs/how-to/adopt-a-cluster.md#going-back-to-kops.",
 	})
 
+	LeftByQuorate = CodeManifestGone.define("LeftByQuorate", message{
+		actor:       Operator,
+		text:        "a cluster that is handed back keeps what Quorate has added: {what}; {do}",
+		remedy:      "remove what you do not want; kops needs none of it",
+		explanation: "kops neither uses nor removes these. See docs/how-to/adopt-a-cluster.md#going-back-to-kops.",
+	})
+
 	DeletionUnfinished = CodeManifestGone.define("DeletionUnfinished", message{
 		actor:  Author,
 		text:   "its manifest is gone, but its deletion has not finished: AWS still has {resources} and {instances}; {do}",

@@ -8,6 +8,8 @@ type Catalog struct {
 	Release string `json:"imageRelease,omitempty"`
 	// Deregistered lists the IDs of images that no longer exist.
 	Deregistered []string `json:"deregistered,omitempty"`
+	// Deprecated lists the IDs of images that a search by name finds only with IncludeDeprecated. They still launch.
+	Deprecated []string `json:"deprecated,omitempty"`
 	// Unpublished makes SSM parameters and name wildcards resolve to no image. Images are still found by ID.
 	Unpublished bool `json:"unpublished,omitempty"`
 	// NewTypes maps instance types that Quorate's table lacks to the known types that they resemble.

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // image is an AMI. The catalog is unbounded: every name with a known publisher's prefix is an image, whose ID is derived from
@@ -119,7 +120,9 @@ func (w *world) describeImages(in describeImagesInput) (describeImagesOutput, er
 
 	rows := map[string]image{}
 	for _, name := range w.candidateImageNames(in.Filters) {
-		if i, exists := w.publishedImage(name); exists && isOwnedBy(i, in.Owners) {
+		i, exists := w.publishedImage(name)
+		isHidden := !in.IncludeDeprecated && slices.Contains(w.region.catalog.Deprecated, i.ID)
+		if exists && !isHidden && isOwnedBy(i, in.Owners) {
 			rows[i.ID] = i
 			w.region.rememberImage(i)
 		}
@@ -218,10 +221,21 @@ func newImageXML(i image) imageXML {
 		Virtualization: "hvm",
 		Hypervisor:     "xen",
 		ENASupport:     true,
-		Created:        "2026-08-01T00:00:00.000Z",
+		Created:        creationDate(i.Name),
 		BlockDevices: items[blockDevice]{[]blockDevice{{DeviceName: i.RootDevice,
 			EBS: &ebsBlockDevice{DeleteOnTermination: &deleteOnTermination, VolumeSize: &size, VolumeType: "gp3"}}}},
 	}
+}
+
+var dateInName = regexp.MustCompile(`20\d{6}`)
+
+// creationDate returns the date in the name of an image, or else that of the first release.
+func creationDate(name string) string {
+	created, err := time.Parse("20060102", dateInName.FindString(name))
+	if err != nil {
+		return creationDate(firstRelease)
+	}
+	return created.Format("2006-01-02T15:04:05.000Z")
 }
 
 // imageVolumeSize is the size in GiB of the root volumes of images.
