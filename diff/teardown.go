@@ -11,17 +11,14 @@ const storeKeptReason = "the cluster's folder in the state store stays, with its
 // Teardown returns the plan that deletes a cluster with all the resources that it owns. Resources that it does not own, the state
 // store and a snapshot of each etcd volume are kept. No other plan deletes an etcd volume.
 func Teardown(have topology.Topology, instances []topology.Instance) Plan {
-	plan := Plan{Instances: instances, isTeardown: true}
-	for ref, resource := range have.All() {
-		if topology.OwnershipOf(resource) == topology.Shared {
-			continue
-		}
+	// The state store has the keys and backups needed to use the snapshots. A deletion does not read it, so have may lack its
+	// files. The cluster's manifest stands for all of them.
+	store := Kept{Ref: topology.StoreFile{Path: "config"}.Ref(), Reason: storeKeptReason}
 
-		// The state store has the keys and backups needed to use the snapshots. Its first file stands for all of them.
-		if ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret {
-			if len(plan.Kept) == 0 {
-				plan.Kept = []Kept{{Ref: ref, Reason: storeKeptReason}}
-			}
+	plan := Plan{Instances: instances, Kept: []Kept{store}, isTeardown: true}
+	for ref, resource := range have.All() {
+		isInStore := ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret
+		if isInStore || topology.OwnershipOf(resource) == topology.Shared {
 			continue
 		}
 

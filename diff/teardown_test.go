@@ -1,6 +1,7 @@
 package diff_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -28,6 +29,14 @@ func TestTeardownKeepsSharedResources(t *testing.T) {
 	shared := difftest.With(difftest.Subnet("us-east-1a", "172.20.32.0/19"), func(s *topology.Subnet) { s.Name, s.Ownership, s.Tags = "subnet-1", topology.Shared, nil })
 	if plan := diff.Teardown(difftest.NewTopology(t, difftest.VPC(), shared), nil); len(plan.Changes) != 1 || plan.Changes[0].Ref != difftest.VPC().Ref() {
 		t.Errorf("changes = %+v, want only the VPC", plan.Changes)
+	}
+}
+
+// A deletion does not read the state store, so none of its files is observed.
+func TestTeardownSaysThatKeysAndBackupsStay(t *testing.T) {
+	kept := diff.Teardown(difftest.NewTopology(t, difftest.VPC()), nil).Kept
+	if len(kept) != 1 || !strings.Contains(kept[0].Reason, "state store stays, with its keys and the backups") {
+		t.Errorf("kept = %+v, want the state store", kept)
 	}
 }
 
