@@ -72,6 +72,9 @@ func (r Result) StatusInput() status.Input {
 		in.Failure = describeFailure(r.Err)
 		in.Locked = errors.Is(r.Err, lease.ErrHeld)
 	}
+	if in.Failure.Is(condition.ManifestGone) && planned.Cluster.ConfigBase != "" {
+		in.Notices = append(in.Notices, describeLeftBehind(planned.Cluster, planned.State))
+	}
 	if in.Health.State == "" {
 		in.Health = health.Report{State: health.Unknown}
 	}
