@@ -341,6 +341,7 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 		Access:       provider,
 		MergedAccess: s.access,
 		Clusters:     r,
+		Promotion:    r.promotion,
 		Claims:       r.claims,
 		UpgradeSteps: r.upgradeSteps,
 		Prices:       s.cfg.Prices,

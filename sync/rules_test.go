@@ -536,6 +536,8 @@ type sourceWithRules struct {
 	promotion *promotion.Promotion
 }
 
+func (r sourceWithRules) Earlier(c desired.Cluster) rules.Earlier { return r.promotion.Earlier(c, nil) }
+
 func (r sourceWithRules) EvaluateRules(req promotion.Request) rules.Verdict {
 	return r.promotion.Decide(req)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // A Session lets an operator plan and reconcile one cluster from the command line, as quorate apply does. It keeps the cluster's
@@ -49,12 +50,13 @@ func (s *Session) Close(ctx context.Context) error {
 }
 
 // Plan computes the plan for the cluster, with cost estimates, without changing anything.
-func (s *Session) Plan(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
+func (s *Session) Plan(ctx context.Context, c desired.Cluster, earlier rules.Earlier) (planning.Planned, error) {
 	planner, err := s.service.access.Planner(ctx, c)
 	if err != nil {
 		return planning.Planned{}, err
 	}
 	planner.Prices = s.service.cfg.Prices
+	planner.Earlier = earlier
 	return planner.Plan(ctx, c)
 }
 

@@ -49,6 +49,9 @@ func (s gitSource) EvaluateRules(req promotion.Request) rules.Verdict {
 	return s.repo.promotion.Decide(req)
 }
 
+// Earlier returns what the service has recorded of the environments before the cluster's.
+func (s gitSource) Earlier(c desired.Cluster) rules.Earlier { return s.repo.promotion.Earlier(c, nil) }
+
 // ConfirmCommit asks the Git remote whether the commit is still the head. If it is not, the repository is polled at once.
 func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 	head, err := s.repo.git.Peek(ctx)

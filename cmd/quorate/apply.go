@@ -134,8 +134,8 @@ type applier struct {
 
 	// audit records the changes to the current cluster.
 	audit *recording.CommandLog
-	// healthySince has the clusters that the command is done with.
-	healthySince map[string]time.Time
+	// applied has the clusters that the command is done with, by name.
+	applied map[string]appliedCluster
 	// progress is the display of the current call of converge.
 	progress *progress
 	// sawWorkerRemoval is set once a plan has had a worker to remove.
@@ -155,7 +155,7 @@ func newApplier(cmd *cobra.Command, opts applyOptions, accessConfig access.Confi
 		cmd:          cmd,
 		log:          &logOutput{w: cmd.ErrOrStderr()},
 		prompt:       newPrompter(cmd),
-		healthySince: map[string]time.Time{},
+		applied:      map[string]appliedCluster{},
 	}
 	log, err := cli.NewLoggerTo(cmd, a.log)
 	if err != nil {
@@ -188,7 +188,12 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, warnings
 	}
 	defer session.Close(ctx)
 
-	planned, err := session.Plan(ctx, cluster)
+	source, err := readLocalRules(ctx, cluster, a.applied)
+	if err != nil {
+		return err
+	}
+
+	planned, err := session.Plan(ctx, cluster, source.Earlier(cluster))
 	if err != nil {
 		return explainAWSError(err)
 	}
@@ -202,10 +207,6 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, warnings
 		return err
 	}
 
-	source, err := readLocalRules(ctx, cluster, a.healthySince)
-	if err != nil {
-		return err
-	}
 	if planned.Drift != nil && planned.Drift.PreviouslyApplied {
 		source.earlier = nil // a correction of drift is no change to promote
 	}
@@ -302,10 +303,7 @@ func (a *applier) converge(ctx context.Context, session *sync.Session, cluster d
 		return err
 	}
 
-	a.healthySince[cluster.Name] = time.Now()
-	if drift := result.Planned.Drift; drift != nil && !drift.DoneAt.IsZero() {
-		a.healthySince[cluster.Name] = drift.DoneAt
-	}
+	a.applied[cluster.Name] = newAppliedCluster(result.Planned)
 	a.printSuccess(result.Planned)
 	return nil
 }

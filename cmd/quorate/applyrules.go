@@ -23,11 +23,15 @@ type localRules struct {
 	path string
 	// earlier are the clusters that must have a change first.
 	earlier []rules.ClusterState
+	// others are all clusters of the working copy, and manifests has those that are valid, by name. Both are empty unless an
+	// environment comes before the cluster's.
+	others    []rules.ClusterState
+	manifests map[string]desired.Cluster
 }
 
-// readLocalRules returns the rules of a cluster. healthySince has the clusters that the command has found applied and healthy. It
+// readLocalRules returns the rules of a cluster. applied has the clusters that the command has found applied and healthy, by name. It
 // knows nothing of any other, so a later environment waits for those.
-func readLocalRules(ctx context.Context, cluster desired.Cluster, healthySince map[string]time.Time) (localRules, error) {
+func readLocalRules(ctx context.Context, cluster desired.Cluster, applied map[string]appliedCluster) (localRules, error) {
 	nearest, problems := findNearestRules(cluster.File)
 	local := localRules{path: nearest.relativePath(cluster.File)}
 	problems = append(problems, nearest.FindUncovered(map[string]string{cluster.Name: local.path})...)
@@ -43,22 +47,30 @@ func readLocalRules(ctx context.Context, cluster desired.Cluster, healthySince m
 		return localRules{}, err
 	}
 
-	var others []rules.ClusterState
 	for _, unit := range all.units {
 		if invalid := unit.Errors(); len(invalid) > 0 {
 			path := nearest.relativePath(invalid[0].File)
-			others = append(others, rules.ClusterState{Cluster: path, Path: path, Blocker: "its manifests have problems"})
+			local.others = append(local.others,
+				rules.ClusterState{Cluster: path, Path: path, Blocker: "its manifests have problems", Unreadable: true})
 		}
-	}
-	for _, other := range all.clusters {
-		state := rules.ClusterState{Cluster: other.Name, Path: nearest.relativePath(other.File)}
-		if state.Healthy, state.UpToDate = healthySince[other.Name]; !state.UpToDate {
-			state.Blocker = "this command has not applied it; select it too"
-		}
-		others = append(others, state)
 	}
 
-	local.earlier = slices.DeleteFunc(others, func(other rules.ClusterState) bool {
+	local.manifests = map[string]desired.Cluster{}
+	for _, other := range all.clusters {
+		state := rules.ClusterState{
+			Cluster:   other.Name,
+			Path:      nearest.relativePath(other.File),
+			ImageUses: other.ImageUses(),
+			Blocker:   "this command has not applied it; select it too",
+		}
+		if done, found := applied[other.Name]; found {
+			state = done.addTo(state)
+		}
+		local.others = append(local.others, state)
+		local.manifests[other.Name] = other
+	}
+
+	local.earlier = slices.DeleteFunc(slices.Clone(local.others), func(other rules.ClusterState) bool {
 		return !slices.Contains(after, nearest.EnvironmentFor(other.Path).Name)
 	})
 	return local, nil
@@ -79,6 +91,7 @@ func (l localRules) EvaluateRules(request promotion.Request) rules.Verdict {
 		NeededSlot:     request.NeededSlot,
 		Overridden:     request.Overridden,
 		Reverts:        request.Reverts,
+		ImageWait:      request.ImageWait,
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
 		DeletesCluster: request.DeletesCluster,

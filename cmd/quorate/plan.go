@@ -64,6 +64,8 @@ type planOptions struct {
 	comment   commenter
 	// plans collects the plans for the pull request comment.
 	plans []render.Plan
+	// applied has the clusters of earlier environments whose AMIs are known, by name.
+	applied map[string]appliedCluster
 }
 
 // planAll plans each selected cluster. With --pull-request, it then posts the plans, and all that went to standard error, as a comment.
@@ -105,7 +107,7 @@ func (o *planOptions) planCluster(
 	}
 	planner.Prices = priceTable
 
-	planned, err := planner.Plan(ctx, withConfirmations(cluster, o.confirmed))
+	planned, err := o.planAfterEarlier(ctx, planner, withConfirmations(cluster, o.confirmed))
 	if err != nil {
 		return explainAWSError(err)
 	}

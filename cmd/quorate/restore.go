@@ -103,6 +103,7 @@ var errDeclined = errors.New("the restore was declined")
 
 // restoreCluster starts the restore, or finds the same one already in progress, and follows it to its end.
 func (r *restoreRun) restoreCluster(ctx context.Context) error {
+	r.planner.Earlier = findUnreadEarlier(r.cluster)
 	last, err := r.planner.Restorer().Last(ctx, r.cluster)
 	if err != nil {
 		return explainAWSError(err)
@@ -260,7 +261,7 @@ func (r *restoreRun) followRestore(ctx context.Context, id string) error {
 			if err := r.change.checkServiceCommit(ctx); err != nil {
 				return err
 			}
-			return r.converge(ctx, session, r.cluster, r.audit)
+			return r.converge(ctx, session, r.cluster, restoreSource{r.audit})
 		}
 		if !errors.Is(leaseErr, lease.ErrHeld) {
 			return explainAWSError(leaseErr)

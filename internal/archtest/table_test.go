@@ -368,7 +368,7 @@ var importRules = map[string]importRule{
 		"it decides who may change a cluster, independently of the change and of where the lease is stored",
 	},
 	"sync/reconcile/pinning": {
-		[]string{"actual", "desired", "diff", "internal/condition", "internal/printable", "internal/topology"},
+		[]string{"actual", "desired", "diff", "internal/condition", "internal/printable", "internal/topology", "sync/rules"},
 		"it chooses AMIs from an observation, and does not call AWS",
 	},
 	"sync/reconcile/planning": {
@@ -381,7 +381,7 @@ var importRules = map[string]importRule{
 			"internal/kopsbin", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/lists", "internal/prices",
 			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
-			"sync/reconcile/restoring", "sync/reconcile/upgradepath",
+			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},

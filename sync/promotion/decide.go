@@ -24,6 +24,9 @@ type Request struct {
 	Overridden bool
 	// Reverts is true if the plan only undoes an unfinished rollout.
 	Reverts bool
+	// ImageWait is what the plan's AMIs wait for, as of the [rules.Earlier] with the given Revision.
+	ImageWait rules.Verdict
+	Revision  int
 	// Partial is true if the plan is only a remedy, and the rest of the manifests goes on waiting. It takes a slot, and admits nothing.
 	Partial bool
 	// Begun is true if the cluster's own records say that it is applying these manifests. It stands in for a lost record.
@@ -79,6 +82,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		NeededSlot:     request.NeededSlot,
 		Overridden:     request.Overridden,
 		Reverts:        request.Reverts,
+		ImageWait:      request.ImageWait,
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
 		DeletesCluster: request.DeletesCluster,
@@ -90,6 +94,11 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 	}
 	if verdict.Answer != rules.Proceed {
 		p.blocked[cluster.Name] = true
+
+		// What the image waits for may have happened during the planning, when this cluster was not marked as blocked.
+		if request.ImageWait.Reason.IsSet() && request.Revision != p.revision {
+			verdict.Until = now
+		}
 		return verdict
 	}
 	if request.DryRun {
@@ -123,10 +132,11 @@ func (p *Promotion) describeOtherClusters(except string) []rules.ClusterState {
 		switch {
 		case cluster.Digest == "":
 			others = append(others, rules.ClusterState{
-				Cluster:   cluster.Name,
-				Path:      cluster.Path,
-				Blocker:   cluster.ReadError,
-				Unmanaged: cluster.Unmanaged,
+				Cluster:    cluster.Name,
+				Path:       cluster.Path,
+				Blocker:    cluster.ReadError,
+				Unmanaged:  cluster.Unmanaged,
+				Unreadable: true,
 			})
 		case cluster.Name != except:
 			recorded, isRecorded := p.progress[cluster.Name]

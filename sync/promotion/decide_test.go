@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/rules"
@@ -40,7 +41,7 @@ func (c *company) publishHead() {
 	var clusters []Cluster
 	for name, digest := range c.digests {
 		unsized := strings.ReplaceAll(digest, scaled, "")
-		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest, UnsizedDigest: unsized})
+		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest, UnsizedDigest: unsized, ImageUses: []desired.ImageUse{ubuntu}})
 	}
 	c.SetHead(gitrepo.Commit{}, book, clusters)
 }

@@ -8,6 +8,8 @@
 //   - [Promotion.Record] after each reconcile (progress.go), to track which clusters are changing and since when each is
 //     healthy.
 //
+// [Promotion.Earlier] tells a plan which AMIs the earlier environments have run (images.go).
+//
 // Only the rules at the head apply. Approvals are not checked here: what is merged is authorised, and sync/review reports them
 // before the merge.
 //

@@ -36,6 +36,9 @@ type progress struct {
 	// Paused and Failed are those of [rules.ClusterState].
 	Paused bool `json:"paused,omitempty"`
 	Failed bool `json:"failed,omitempty"`
+
+	// Images are the AMIs of the manifests that were last allowed to proceed, and some that those have replaced.
+	Images []rules.Image `json:"images,omitempty"`
 }
 
 // describe returns the state of the cluster with regard to its manifests at the head.
@@ -55,6 +58,9 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		UnhealthyReason: p.UnhealthyReason,
 		Healthy:         p.Healthy,
 		FailedAt:        p.FailedAt,
+		ImageUses:       cluster.ImageUses,
+		Unreadable:      !isReadable,
+		Images:          p.Images,
 	}
 }
 
@@ -108,6 +114,10 @@ type Outcome struct {
 	UnhealthyReason string
 	// Transient is true if UnhealthyReason is expected to clear by itself, such as booting instances or an unreachable AWS API.
 	Transient bool
+
+	// Images are the AMIs of the manifests, without the times of their soaks. It is nil if the reconcile has no plan, or if the
+	// manifests have not been allowed to proceed, so that their AMIs may still change.
+	Images []rules.Image
 }
 
 // Record stores the outcome of a reconcile. It returns the blocked clusters that may be able to proceed now, which the caller
@@ -129,13 +139,15 @@ func (p *Promotion) Record(outcome Outcome) []string {
 		before = rebuildProgress(cluster, outcome)
 	}
 
-	updated := before.withWork(cluster, outcome).withHealth(outcome, time.Now().UTC().Round(0))
+	now := time.Now().UTC().Round(0)
+	updated := before.withWork(cluster, outcome).withHealth(outcome, now).withImages(outcome, now)
 	updated.Path = cluster.Path
 	p.setProgress(outcome.Cluster, updated)
 
 	if isRecorded && updated.isEquivalentForOthers(before) {
 		return nil
 	}
+	p.revision++
 	return p.unblockAllExcept(outcome.Cluster)
 }
 
@@ -145,7 +157,7 @@ func (p progress) isEquivalentForOthers(q progress) bool {
 	sameActivity := p.Busy == q.Busy && p.Slot == q.Slot
 	sameBlocker := (p.Blocker == "") == (q.Blocker == "") && p.Paused == q.Paused
 	sameFailure := p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
-	return p.Digest == q.Digest && sameHealth && sameActivity && sameBlocker && sameFailure
+	return p.Digest == q.Digest && sameHealth && sameActivity && sameBlocker && sameFailure && slices.Equal(p.Images, q.Images)
 }
 
 // rebuildProgress returns what a reconcile shows of a lost record. That includes neither an admission nor a soak.

@@ -3,10 +3,12 @@ package promotion
 import (
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/state"
 )
@@ -34,6 +36,7 @@ type Promotion struct {
 	clusters []Cluster           // the clusters at the head, sorted by name
 	blocked  map[string]bool     // the clusters that the rules currently block
 	progress map[string]progress // by cluster; [Config.State] holds it
+	revision int                 // counts the outcomes that concern other clusters
 }
 
 // A Cluster is a cluster as the head of the branch describes it.
@@ -47,6 +50,8 @@ type Cluster struct {
 	UnsizedDigest string
 	// Unmanaged is true if the cluster is outside the service's folder. Such a cluster has no Digest.
 	Unmanaged bool
+	// ImageUses are the images that the manifests ask for.
+	ImageUses []desired.ImageUse
 }
 
 // New creates a Promotion and loads the state that an earlier process saved.
@@ -139,7 +144,7 @@ func (p *Promotion) unblockAllExcept(except string) []string {
 // setProgress records how far a cluster has got with applying its manifests, and saves the state if it changed. The caller holds
 // p.mu.
 func (p *Promotion) setProgress(cluster string, updated progress) {
-	if before, isRecorded := p.progress[cluster]; !isRecorded || before != updated {
+	if before, isRecorded := p.progress[cluster]; !isRecorded || !reflect.DeepEqual(before, updated) {
 		p.progress[cluster] = updated
 		p.saveState()
 	}

@@ -76,6 +76,7 @@ func (run *reconcileRun) connect(ctx context.Context) (err error) {
 		return err
 	}
 	run.planner.Identity.AuditedIdentity = run.Source.AuditedIdentity
+	run.planner.Earlier = run.Source.Earlier(run.Cluster)
 
 	if run.tracker, err = run.newDriftTracker(ctx); err != nil {
 		return err

@@ -43,6 +43,11 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		Transient:       isTransient,
 	}
 
+	isAccepted := planned.Accepted.SpecDigest == cluster.SpecDigest || (result.Mode.AppliesPlan() && result.AppliesManifests())
+	if isAccepted && planned.Compared && result.Err == nil {
+		outcome.Images = planned.OfferedImages()
+	}
+
 	switch {
 	case outcome.NeedsPerson, result.Blocker.Is(condition.PlanUnconfirmed):
 		outcome.Blocker = result.Status.SyncReason().Cause()

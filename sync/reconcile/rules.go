@@ -172,9 +172,11 @@ func (run reconcileRun) releaseRevert(revert planning.Planned, result *Result) {
 	result.Verdict = nil
 }
 
-// hasEffect reports whether a plan does anything that the rules apply to.
+// hasEffect reports whether a plan does anything that the rules apply to. So does an empty one that waits for an image: once its pins
+// are stored, its refresh is used up.
 func hasEffect(planned planning.Planned) bool {
-	return len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
+	awaitsImage := planned.Images.Wait().Reason.IsSet()
+	return len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0 || awaitsImage
 }
 
 // withoutOverride makes [reconcileRun.evaluateRules] apply windows, freezes and the order of environments.
@@ -200,6 +202,11 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 		slot = rules.NoSlot // only invalid rules block such a plan
 	}
 
+	imageWait := planned.Images.Wait()
+	if imageWait.Reason.IsSet() && slot == rules.NoSlot {
+		slot = rules.OrdinarySlot
+	}
+
 	destructive := slices.DeleteFunc(slices.Clone(plan.Changes), func(change diff.Change) bool { return !change.Destroys() })
 	return promotion.Request{
 		Cluster:        run.Cluster.Name,
@@ -207,6 +214,8 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 		Commit:         run.Commit,
 		NeededSlot:     slot,
 		Reverts:        planned.OnlyReverts(),
+		ImageWait:      imageWait,
+		Revision:       run.planner.Earlier.Revision,
 		DestroyCount:   len(destructive),
 		Resources:      planned.State.Topology.Len(),
 		DeletesCluster: plan.IsTeardown(),

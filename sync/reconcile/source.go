@@ -15,6 +15,8 @@ type Source interface {
 	// EvaluateRules decides whether a plan may be applied now. It is called in every reconcile that has a plan, so that a rollout
 	// stops when its maintenance window closes.
 	EvaluateRules(r promotion.Request) rules.Verdict
+	// Earlier returns the environments whose AMIs the cluster takes.
+	Earlier(c desired.Cluster) rules.Earlier
 	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError], which makes the step
 	// wait, unless the commit is known to be the newest.
 	ConfirmCommit(ctx context.Context, commit string) error
@@ -46,6 +48,9 @@ type Operator struct{}
 func (Operator) EvaluateRules(promotion.Request) rules.Verdict {
 	return rules.Verdict{Answer: rules.Proceed}
 }
+
+// Earlier returns no environments.
+func (Operator) Earlier(desired.Cluster) rules.Earlier { return rules.Earlier{} }
 
 // ConfirmCommit always confirms: the operator has asked for these manifests, and no service can apply a newer commit while the
 // command holds the lease.

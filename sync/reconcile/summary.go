@@ -86,7 +86,10 @@ func listCaveats(planned planning.Planned, report apply.Report) []string {
 		return caveats
 	}
 	if newer[0].Is(condition.ImageUpdateWaits) {
-		return append(caveats, "a newer image waits: "+planned.ImageWait.String())
+		return append(caveats, fmt.Sprint("a newer image waits: ", newer[0].Args["why"]))
+	}
+	if newer[0].Is(condition.ImageNotPromoted) {
+		return append(caveats, fmt.Sprint("a newer image exists: refresh ", newer[0].Args["cluster"], " first"))
 	}
 	return append(caveats, "a newer image exists: set quorate.dev/refresh-image")
 }

@@ -43,6 +43,8 @@ type change struct {
 	baseHash string
 	// isRepair is set if the base branch has no valid manifests of the cluster, and isHeld if those are not authorised.
 	isRepair, isHeld bool
+	// newImages are the clusters of the same pull request whose images it changes.
+	newImages []desired.Cluster
 }
 
 // pullImpact is everything that merging a pull request would change.
@@ -299,6 +301,7 @@ func (impact *pullImpact) sortAndDeduplicate() {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.path, b.path))
 	})
 	impact.changes = slices.CompactFunc(impact.changes, func(a, b change) bool { return a.name == b.name })
+	shareNewImages(impact.changes)
 
 	slices.Sort(impact.invalidClusters)
 	impact.invalidClusters = slices.Compact(impact.invalidClusters)

@@ -67,6 +67,7 @@ type planInputs struct {
 	trustedStore       bool
 	described          bool
 	addedConfirmations string // as text, so that the struct is comparable
+	newImages          string // likewise
 }
 
 func (c change) currentInputs() planInputs {
@@ -79,6 +80,7 @@ func (c change) currentInputs() planInputs {
 		trustedStore:       c.trustedStore,
 		described:          c.described,
 		addedConfirmations: fmt.Sprint(c.addedConfirmations),
+		newImages:          c.describeNewImages(),
 	}
 }
 

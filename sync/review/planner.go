@@ -141,7 +141,8 @@ func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (planning.P
 	if c.removed {
 		c.want.Policy.Deletion = true // a deletion plan lists the resources that still exist
 	}
-	return cp.cfg.Planner.Plan(ctx, planning.Merge{Result: c.want, Base: c.base, IsRepair: c.isRepair}, c.trustedStore)
+	merge := planning.Merge{Result: c.want, Base: c.base, IsRepair: c.isRepair, NewImages: c.newImages}
+	return cp.cfg.Planner.Plan(ctx, merge, c.trustedStore)
 }
 
 // planFromError converts a planning error to a result. The commit status is a failure if the manifests name a cluster that the

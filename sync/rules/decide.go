@@ -3,6 +3,7 @@ package rules
 import (
 	"time"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 )
@@ -19,6 +20,8 @@ type Request struct {
 	Overridden bool
 	// Reverts is true if the change only undoes an unfinished rollout.
 	Reverts bool
+	// ImageWait has a reason if the change has an AMI that the earlier environments have not soaked; see [Earlier.FindImage].
+	ImageWait Verdict
 
 	// Others are the other clusters of the repository.
 	Others []ClusterState
@@ -73,6 +76,11 @@ type ClusterState struct {
 	UnhealthyReason string
 	// Healthy is when the cluster's soak began, or zero. FailedAt is when a problem last ended a soak.
 	Healthy, FailedAt time.Time
+
+	// ImageUses are those of the cluster's manifests, unless those are Unreadable. Images are the AMIs that it has chosen.
+	ImageUses  []desired.ImageUse
+	Unreadable bool
+	Images     []Image
 }
 
 // Answer is the outcome of a [Verdict]. The zero value is the strictest.
@@ -174,6 +182,7 @@ type gate struct {
 var gates = []gate{
 	{check: evaluation.checkDestroyLimit},
 	{check: evaluation.checkEnvironmentOrder, overridable: true},
+	{check: evaluation.checkImages, overridable: true},
 	{check: evaluation.checkPeerHealth, overridable: true},
 	{check: evaluation.checkFreezes, overridable: true},
 	{check: evaluation.checkWindows, overridable: true},

@@ -47,7 +47,7 @@ func (r Rules) Forecast(request Request) Outlook {
 
 	outlook := Outlook{Earliest: request.Now}
 	if !request.Overridden {
-		outlook = e.forecastEarlierEnvironments()
+		outlook = e.forecastImages(e.forecastEarlierEnvironments())
 		for _, peer := range e.checkPeerHealth().WaitsFor {
 			outlook.Waits = append(outlook.Waits, peer+" to recover")
 		}

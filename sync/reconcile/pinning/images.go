@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // An Image is the image of one instance group.
@@ -26,6 +27,15 @@ type Image struct {
 	Deregistered bool
 	// Follows is set if this plan updates the pin without a commit, as quorate.dev/follow-image allows.
 	Follows bool
+
+	Promotion Promotion
+}
+
+// Describe returns the pinned AMI as other clusters know it.
+func (image Image) Describe(observed actual.State, region string) rules.Image {
+	described := describeAMI(observed, region, image.Pin.AMI)
+	described.Use = image.Use
+	return described
 }
 
 // Outdated reports whether the name resolves to another AMI than the pinned one.
@@ -42,11 +52,22 @@ func (image Image) nameOf(ami string, observed actual.State) string {
 // describeChoice explains a choice of image that the manifests do not show. It returns "" if there is nothing to explain.
 func (image Image) describeChoice(have topology.Topology) string {
 	_, hasTemplate := have.Get(image.Template)
+	promotion := image.Promotion
 	switch {
 	case image.Deregistered:
 		return "" // it gets a warning instead
+	case image.Follows && promotion.explanation != "":
+		return "quorate.dev/follow-image asks for a newer image: " + promotion.explanation
 	case image.Follows:
 		return image.Name + " now resolves to " + image.Latest + ", and quorate.dev/follow-image asks for it"
+	case promotion.explanation != "":
+		return promotion.explanation
+	case image.Pin.TestedIn != "" && image.Pin.Previous != nil:
+		return fmt.Sprintf("it gets %s, which %s has tested", image.Pin.AMI, image.Pin.TestedIn)
+	case promotion.Withheld.IsSet():
+		return fmt.Sprintf("it is pinned to %s; a newer image waits: %s", image.Pin.AMI, promotion.Withheld)
+	case promotion.Behind != "":
+		return fmt.Sprintf("it is pinned to %s; a newer image exists, %s, which %s must test first", image.Pin.AMI, image.Latest, promotion.Behind)
 	case image.Outdated():
 		return fmt.Sprintf("it is pinned to %s; a newer image exists, %s: set quorate.dev/refresh-image to roll it out",
 			image.Pin.AMI, image.Latest)
@@ -140,28 +161,43 @@ func (images Images) DescribeDeregistered() []condition.Condition {
 	return all
 }
 
-// DescribeNewer returns a condition for each newer AMI that an image name resolves to, but that its groups do not use yet. If wait is
-// set, the updates that wait for it under quorate.dev/follow-image come first.
+// DescribeNewer returns a condition for each newer AMI that an image name resolves to, but that its groups do not use yet. The updates
+// that wait under quorate.dev/follow-image come first. wait is why all of those do, or zero.
 func (images Images) DescribeNewer(wait condition.Condition) []condition.Condition {
 	waiting := groupsByAMI{}
 	outdated := groupsByAMI{}
+	reasons := map[string]condition.Condition{}
+	behind := map[string]string{}
 	for _, image := range images {
 		if !image.Outdated() {
 			continue
 		}
-		if image.Follow && wait.IsSet() {
+
+		why := condition.First(image.Promotion.Withheld, wait)
+		if image.Follow && why.IsSet() && image.Promotion.Behind == "" {
 			waiting.add(image.Latest, image.InstanceGroup)
+			reasons[image.Latest] = why
 		} else {
 			outdated.add(image.Latest, image.InstanceGroup)
+			behind[image.Latest] = cmp.Or(behind[image.Latest], image.Promotion.Behind)
 		}
 	}
 
 	var all []condition.Condition
 	for _, ami := range waiting.sortedAMIs() {
-		all = append(all, condition.Of(condition.ImageUpdateWaits, "ami", ami, "groups", waiting.describe(ami), "why", wait))
+		waits := condition.Of(condition.ImageUpdateWaits, "ami", ami, "groups", waiting.describe(ami), "why", reasons[ami])
+		if why := reasons[ami]; why.Is(condition.ImageUnavailable, condition.ImageNotRun) {
+			waits = waits.WithActor(why.Who) // no other condition tells that user
+			waits.JudgedRemedy = why.Remedy()
+		}
+		all = append(all, waits)
 	}
 	for _, ami := range outdated.sortedAMIs() {
-		all = append(all, condition.Of(condition.ImageOutdated, "ami", ami, "groups", outdated.describe(ami)))
+		newer := condition.Of(condition.ImageOutdated, "ami", ami, "groups", outdated.describe(ami))
+		if cluster := behind[ami]; cluster != "" {
+			newer = condition.Of(condition.ImageNotPromoted, "ami", ami, "groups", outdated.describe(ami), "cluster", cluster)
+		}
+		all = append(all, newer)
 	}
 	return all
 }

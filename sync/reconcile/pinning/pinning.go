@@ -8,6 +8,8 @@
 // annotation resolves its name once more. A group that is new to a name gets the AMI of the other groups with that name, so that
 // adding or renaming a group tests nothing new. A group that follows its image is planned with the newer AMI and, if the rules
 // would not let that proceed, again with the pin.
+//
+// In an environment that comes after others, a name resolves to the AMI that those have soaked (promotion.go).
 package pinning
 
 import (
@@ -21,6 +23,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
@@ -33,6 +36,8 @@ type Input struct {
 	Observed actual.State
 	// Accepted are the settings of the last manifests that were allowed to proceed, with their pins.
 	Accepted desired.Settings
+	// Earlier has the environments that test an AMI first.
+	Earlier rules.Earlier
 	// UpdatesWait is set if the automatic updates of quorate.dev/follow-image have to wait.
 	UpdatesWait bool
 	StoredImage StoredImage
@@ -45,6 +50,8 @@ func Decide(ctx context.Context, in Input) (Images, error) {
 
 	pinner := imagePinner{
 		state:     in.Observed,
+		region:    in.Cluster.Region,
+		earlier:   in.Earlier,
 		oldPins:   map[topology.Ref]desired.ImagePin{},
 		mayFollow: !in.UpdatesWait && !in.Cluster.Policy.Stopped && !isRollingOut,
 	}
@@ -123,7 +130,9 @@ func (p imagePinner) adoptPin(ctx context.Context, cluster desired.Cluster, requ
 
 // imagePinner decides which AMI each group gets.
 type imagePinner struct {
-	state actual.State
+	state   actual.State
+	region  string
+	earlier rules.Earlier
 	// oldPins are the pins from before this plan, by Auto Scaling group. For a group without a stored pin, it is derived from the
 	// launch template.
 	oldPins map[topology.Ref]desired.ImagePin
@@ -145,18 +154,27 @@ func (p imagePinner) decidePins(requests []desired.ImageRequest) Images {
 		image := Image{ImageRequest: request, Latest: p.resolveImage(request.Name)}
 		action := p.chooseAction(image)
 		image.Pin = p.newPin(image, action)
-		image.Follows = action == followImage
-		images[i] = image
 
-		if action == shareAMI {
+		switch {
+		case action == refreshPin:
+			p.takeTested(&image)
+		case action == shareAMI:
 			undecided = append(undecided, i)
+		case action == followImage:
+			p.follow(&image)
+		case image.Outdated():
+			image.Promotion.Behind = p.findBehind(image)
 		}
+		images[i] = image
 	}
 
 	// The copy keeps the choice for one undecided group from influencing that for the next.
 	others := slices.Clone(images)
 	for _, i := range undecided {
-		images[i].Pin.AMI = cmp.Or(p.sharedAMI(images[i].ImageRequest, others), images[i].Latest)
+		images[i].Pin.AMI = p.sharedAMI(images[i].ImageRequest, others)
+		if images[i].Pin.AMI == "" {
+			p.takeTested(&images[i])
+		}
 	}
 
 	for i := range images {
@@ -173,8 +191,8 @@ type pinAction int
 const (
 	keepPin     pinAction = iota
 	revertPin             // the previous AMI, because a commit reverts the change
-	refreshPin            // the latest AMI, because a commit asks for it
-	followImage           // the latest AMI, without a commit
+	refreshPin            // the tested AMI, because a commit asks for it
+	followImage           // the tested AMI without a commit, if there is a newer one that need not wait
 	shareAMI              // the AMI of the other groups with that image name, because the group or its image name is new
 )
 
@@ -195,32 +213,28 @@ func (p imagePinner) chooseAction(image Image) pinAction {
 		return refreshPin
 	case !pinned, isRenamed:
 		return shareAMI
-	case image.Follow && p.mayFollow && hasNewerImage:
+	case image.Follow && hasNewerImage:
 		return followImage
 	}
 	return keepPin
 }
 
-// newPin returns the pin that an action gives a group.
+// newPin returns the pin that an action begins with. decidePins then chooses any new AMI.
 func (p imagePinner) newPin(image Image, action pinAction) desired.ImagePin {
 	old := p.oldPins[image.Group]
 	pin := desired.ImagePin{Name: image.Name, ClusterRefresh: image.ClusterRefresh, GroupRefresh: image.GroupRefresh}
 
 	switch action {
-	case keepPin:
+	case keepPin, followImage:
 		pin.AMI = old.AMI
 		pin.Name = old.Name
 		pin.Followed = old.Followed
+		pin.TestedIn = old.TestedIn
 	case revertPin:
 		pin.AMI = old.Previous.AMI
 		pin.Name = old.Previous.Name
-	case refreshPin:
-		pin.AMI = image.Latest
-	case followImage:
-		pin.AMI = image.Latest
-		pin.Followed = true
-	case shareAMI:
-		// decidePins sets the AMI once the other groups have theirs.
+		pin.TestedIn = old.Previous.TestedIn
+	case refreshPin, shareAMI:
 	}
 	return pin
 }
@@ -290,7 +304,7 @@ func (p imagePinner) templateAMI(ref topology.Ref) string {
 
 // mayHaveResolvedTo reports whether the image name may have resolved to the AMI in the past.
 func (p imagePinner) mayHaveResolvedTo(name, ami string) bool {
-	if strings.HasPrefix(name, "ami-") {
+	if isID(name) {
 		return false
 	}
 	image := p.state.Facts.AMIs[ami]

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // A Planner holds the read-only clients with which a cluster is planned. Only access.Provider builds one.
@@ -39,6 +40,8 @@ type Planner struct {
 	// Cache holds the objects of state stores by ETag. It may be zero.
 	Cache       durable.EncryptedCache
 	StoredImage pinning.StoredImage
+	// Earlier has the environments whose AMIs the cluster takes. It may be zero.
+	Earlier rules.Earlier
 
 	// Prices are used to estimate the cost of a plan. If the table is empty, there is no estimate.
 	Prices prices.Table
@@ -179,40 +182,6 @@ func (p Planner) checkRestoreAndIdentity(ctx context.Context, planned *draft, re
 
 	checked.PruneCreated(planned.State, planned.At)
 	planned.Identity = checked
-	return nil
-}
-
-// pinImages decides the AMI of each group, and writes those AMIs into the manifests' cluster.
-func (p Planner) pinImages(ctx context.Context, planned *draft) error {
-	cluster := planned.manifests
-	if cluster.Policy.Deletion {
-		return nil
-	}
-
-	if amis := pinning.ListUnobserved(cluster, planned.State, planned.Accepted); len(amis) > 0 {
-		scope := ScopeOf(cluster)
-		scope.Images = append(scope.Images, amis...)
-
-		state, err := p.Observe(ctx, scope)
-		if err != nil {
-			return fmt.Errorf("observe %s: %w", cluster.Name, err)
-		}
-		planned.State = state
-	}
-
-	images, err := pinning.Decide(ctx, pinning.Input{
-		Cluster:     cluster,
-		Observed:    planned.State,
-		Accepted:    planned.Accepted,
-		UpdatesWait: planned.ImageWait.IsSet(),
-		StoredImage: p.StoredImage,
-	})
-	if err != nil {
-		return err
-	}
-
-	planned.Images = images
-	planned.manifests = cluster.WithImages(images.Pinned(planned.State))
 	return nil
 }
 

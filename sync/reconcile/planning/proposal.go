@@ -28,6 +28,8 @@ type Merge struct {
 	Base *desired.Cluster
 	// IsRepair is set if the base branch lacks valid manifests of the cluster, so that whatever is pending waits for this merge.
 	IsRepair bool
+	// NewImages are all clusters whose images the merge changes. An earlier one may test another AMI than it has now.
+	NewImages []desired.Cluster
 }
 
 // A Proposal has the two plans of a pull request. Neither may be applied.

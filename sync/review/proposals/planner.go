@@ -31,12 +31,18 @@ type Clusters interface {
 	IsAcceptedAt(desired.Cluster) bool
 }
 
+// Promotion knows the AMIs of the clusters on the branch. promotion.Promotion implements it.
+type Promotion interface {
+	Earlier(cluster desired.Cluster, proposed []desired.Cluster) rules.Earlier
+}
+
 // A Planner plans the clusters of pull requests. All exported fields are required.
 type Planner struct {
 	// Access is read-only and cannot reach Kubernetes, because the manifests name the API address and the store of the CA, and a
 	// pull request could name any. MergedAccess is the service's own, and is used only with merged manifests.
 	Access, MergedAccess *access.Provider
 	Clusters             Clusters
+	Promotion            Promotion
 	Claims               *identity.Registry
 	UpgradeSteps         *UpgradeSteps
 	Prices               prices.Table
@@ -77,6 +83,7 @@ func (p *Planner) Plan(ctx context.Context, merge planning.Merge, trustedStore b
 		return planning.Proposal{}, err
 	}
 	planner.Prices = p.Prices
+	planner.Earlier = p.Promotion.Earlier(c, merge.NewImages)
 	planner.Identity.ManagedClaims = p.Claims.List
 	planner.UseLiveFacts(ctx, p.liveFacts(c))
 
