@@ -27,6 +27,7 @@ type cluster struct {
 	// hasLostTargets is the result of findLostTargets when the cluster last was not Synced.
 	hasLostTargets bool
 	ledger         planLedger
+	imageRecord    imageRecord
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups []*group
@@ -146,6 +147,7 @@ func (c *cluster) recordStates() {
 		c.hasSlot = false // it may have to wait for staging again
 	}
 
+	c.recordRunningImages()
 	c.recordProblems()
 	c.recordPermissions()
 }
@@ -287,6 +289,8 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 	userData := seen.Launches.UserData
 	seen.Launches = c.service.kops.withoutLabels(seen.Launches)
 	seen.Latest = c.service.kops.withoutLabels(seen.Latest)
+
+	c.recordNewImage(seen, by)
 
 	name := groupName(seen.Name)
 	g := c.group(name)

@@ -17,8 +17,6 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/quorate/quorate/sim/awssim"
 )
 
 // An event is a kind of word: NAME, or NAME=VALUE. It must be playable at any moment, because shrinking removes the words before
@@ -514,7 +512,7 @@ func loseRecord(c *cluster, name string) {
 func deleteImage(c *cluster, _ string) {
 	o := c.operator
 	c.deletedImages = []string{o.template(o.commits[0].spec, "nodes").Image}
-	c.region.SetCatalog(awssim.Catalog{Deregistered: c.deletedImages})
+	c.updateCatalog()
 	for _, each := range c.clusters {
 		each.operator.commit(func(s *spec) { s.ArmType = false })
 		each.excuse(faulted, "all")
@@ -589,7 +587,7 @@ func revertBadCommits(c *cluster) {
 				g.Labels.Project = ""
 			}
 			g.Node = lastGoodNode(o.commits, name)
-			if slices.Contains(c.deletedImages, c.imageID(g.Node.Image)) {
+			if slices.Contains(c.deletedImages, c.imageOf(g.Node)) {
 				g.Node.Image++
 			}
 			s.Groups[name] = g

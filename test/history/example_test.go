@@ -125,7 +125,7 @@ func (s spec) editGroup(d document) document {
 	name := d.Metadata.Name
 	g := s.Groups[name]
 
-	d.Spec["image"] = fmt.Sprint(imageOwner, "/", imagePrefix, g.Node.Image)
+	d.Spec["image"] = g.Node.imageName()
 	d.Spec["machineType"] = g.Node.Type
 	d.Spec["rootVolumeSize"] = g.Node.RootGiB
 	d.Spec["kubelet"] = fields{"maxPods": g.Node.MaxPods}

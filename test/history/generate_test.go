@@ -81,6 +81,13 @@ type aim struct {
 }
 
 var aims = []aim{
+	{ // The publisher releases another image in the middle of a rollout, or of its soak.
+		opener:  regexp.MustCompile(`(refresh|follow)-image`),
+		trait:   "floating",
+		moments: []string{"switch", "termination", "staging:@switch", "staging:@finished"},
+		events:  []string{"publish", "publish 2 kill"},
+		weight:  10,
+	},
 	{ // Another member fails while a control-plane node is on its way out.
 		opener:  regexp.MustCompile(`=(cp.*|all)$|upgrade|volumes|member`),
 		moments: []string{"switch", "take-out", "take-out", "termination", "join"},
@@ -252,7 +259,7 @@ func (h history) drawAim(random *rand.Rand, opener word) history {
 func (h history) drawKinds(random *rand.Rand) (openers, kinds []event) {
 	allowsFaults := random.IntN(5) > 0
 	for len(openers) == 0 {
-		for _, e := range events {
+		for _, e := range slices.Concat(events, imageEvents) {
 			if random.IntN(3) > 0 || (e.isFault && !allowsFaults) || !h.has(e.trait) {
 				continue
 			}
@@ -358,7 +365,7 @@ func TestSeedsDrawEveryEvent(t *testing.T) {
 		}
 	}
 
-	for _, e := range slices.Concat(events, poolEvents) {
+	for _, e := range slices.Concat(events, poolEvents, imageEvents) {
 		if !drawn[e.name] {
 			t.Errorf("no seed draws %s", e.name)
 		}

@@ -165,7 +165,7 @@ func (o *operator) template(s spec, group string) awssim.Template {
 
 	return awssim.Template{
 		Type:     g.Node.Type,
-		Image:    o.cluster.imageID(g.Node.Image),
+		Image:    o.cluster.imageOf(g.Node),
 		KeyName:  s.Cluster.KeyName,
 		UserData: encodeUnlabeled(s.Cluster.Version, g.Node.MaxPods),
 		RootGiB:  g.Node.RootGiB,

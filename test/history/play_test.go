@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -126,6 +127,7 @@ func (p player) begin() {
 		p.t.Errorf("the world does not begin at rest: %s\n%s", why, strings.Join(p.trace, "\n"))
 	}
 
+	p.publishImage() // so that a refresh has something to take
 	p.began = time.Now()
 	p.trace = nil
 	for _, c := range p.clusters {
@@ -318,7 +320,7 @@ func (p player) comeToRest() {
 // unrest returns why the world is not at rest. It begins with staging, for which the others may only be waiting.
 func (w *world) unrest() string {
 	for _, c := range slices.Backward(w.clusters) {
-		if why := describeUnrest(c); why != "" {
+		if why := cmp.Or(describeUnrest(c), c.lacksImage()); why != "" {
 			return fmt.Sprintf("%s%s [%s]", c.label(), why, c.status.MainCondition().Code)
 		}
 	}

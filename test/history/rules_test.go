@@ -62,6 +62,7 @@ var rules = []rule{
 	{name: "held-commit", class: safety, onSwitch: appliesHeldCommit, onResize: appliesHeldSize},
 	{name: "at-once", class: safety, onSwitch: exceedsAtOnce},
 	{name: "spread", class: safety, onSwitch: spreadsFailedChange},
+	{name: "tested-image", class: safety, onSwitch: takesUntestedImage, instance: runsUntestedImage},
 	{name: "failed-cluster", class: safety, onSwitch: ignoresFailedCluster},
 	{name: "drift-report", class: safety, onResize: correctsReportedDrift},
 	{name: "scale-up", class: safety, onRemoval: undoesScaleUp},

@@ -43,6 +43,7 @@ var traits = []trait{
 	{name: "spot", percent: 35, edit: addExampleGroup("spot")},
 	{name: "batch", percent: 35, edit: addExampleGroup("batch")},
 
+	{name: "floating", percent: 20, edit: floatImages},
 	{name: "standby", percent: 20},
 	{name: "db", percent: 10, edit: func(s *spec) { s.Groups["db"] = newGroupSpec(1, 2) }},
 	{name: "held-db", percent: 15, edit: addHeldGroup},
@@ -207,7 +208,7 @@ func parseWord(text string) (_ word, found bool) {
 	}
 
 	name, value, _ := strings.Cut(text[scopeEnd:], "=")
-	for _, e := range slices.Concat(events, poolEvents) {
+	for _, e := range slices.Concat(events, poolEvents, imageEvents) {
 		if e.name == name && e.accepts(value) {
 			return word{
 				text:     text,

@@ -48,6 +48,7 @@ type world struct {
 	guests   sync.Map // the awssim.Guest of each instance that has booted, by its ID
 
 	images        map[int]string // the ID of each image, by the date in its name
+	published     int            // counts the releases of the wildcard
 	deletedImages []string
 	deletedKeys   []string
 

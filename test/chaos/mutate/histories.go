@@ -313,6 +313,12 @@ var companyPromises = []promise{
 		edits: []edit{never("sync/rules/order.go", "if e.Now.Before(ready) && ready.After(soak.Until) {")},
 	},
 	{
+		name:  "prod takes the image that staging has soaked",
+		rule:  "tested-image",
+		needs: `staging.*floating.*-image`,
+		edits: []edit{runAfter("sync/rules/images.go", "pinned Image) ImageSource {", "return ImageSource{}")},
+	},
+	{
 		name:  "a failure of staging restarts the soak",
 		rule:  "failed-cluster",
 		needs: `staging:(hang|cut-off)=cp`,
