@@ -81,7 +81,8 @@ func (c *cluster) openLedger() {
 	}
 }
 
-// recordPlan is called at the end of each reconcile. A change is requested by a commit, or by marks on the nodes.
+// recordPlan is called at the end of each reconcile. A change is requested by a commit, by marks on the nodes, or by a followed
+// image.
 func (c *cluster) recordPlan(planned planning.Planned) {
 	ledger := &c.ledger
 	ledger.isVoid = ledger.isVoid || c.hasFaults()
@@ -89,7 +90,7 @@ func (c *cluster) recordPlan(planned planning.Planned) {
 		return
 	}
 
-	request := fmt.Sprint(planned.SpecDigest, c.markedAt, planned.At.After(c.markedAt))
+	request := fmt.Sprint(planned.SpecDigest, c.markedAt, planned.At.After(c.markedAt), planned.Cluster.FollowedAMIs())
 	if request != ledger.request {
 		ledger.request = request
 		ledger.plans = append(ledger.plans, c.readPlan(planned))

@@ -25,6 +25,11 @@ func (p Planned) revertsManifests() bool {
 		return false
 	}
 
+	// A group that no longer has its old AMI resolves the old name again, which may give one that nothing has tested.
+	if p.Images.Wait().Reason.IsSet() {
+		return false
+	}
+
 	revert := p.Drift.Revert
 	return revert.Whole || (revert.ButForSizes && !p.Plan.LowersSizes())
 }
