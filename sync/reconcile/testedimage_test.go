@@ -97,6 +97,8 @@ func TestARefreshWaitsUntilTheTestedImageReachesItsRegion(t *testing.T) {
 		if !n.sim.pollUntil(func() bool { return reconcileWith(arrived).Status.Converged }) {
 			t.Fatal("the rollout did not end")
 		}
+
+		advance(10 * time.Minute) // the hook of the node termination handler holds the last old worker
 		for _, instance := range n.sim.region.Instances() {
 			if instance.State == "running" && instance.Template.Image != tested {
 				t.Errorf("%s runs %s, want %s", instance.ID, instance.Template.Image, tested)
