@@ -61,7 +61,9 @@ func findUnreadEarlier(cluster desired.Cluster) rules.Earlier {
 type restoreSource struct{ *recording.CommandLog }
 
 // Earlier implements [reconcile.Source].
-func (restoreSource) Earlier(cluster desired.Cluster) rules.Earlier { return findUnreadEarlier(cluster) }
+func (restoreSource) Earlier(cluster desired.Cluster) rules.Earlier {
+	return findUnreadEarlier(cluster)
+}
 
 // planAfterEarlier plans a cluster for quorate plan. If it may get new AMIs, the clusters that test those are planned too, to find out
 // what they run. One that cannot be read stays unknown, which the plan says: a user may have access to only one account.
