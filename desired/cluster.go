@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/topology"
@@ -37,7 +38,12 @@ type Cluster struct {
 	// ChangedSecrets are the keysets and secrets that the state store has in a version whose public part is not published yet, as
 	// after a rotation. A plan creates them, which only publishes that part.
 	ChangedSecrets []topology.Ref
+	// Authorities has the expiry of each trusted CA certificate, by keyset. It is empty before the store was read.
+	Authorities map[string][]time.Time
 
+	// RenderedBy is the version of kops that has rendered Topology. DeprecatedBefore is set if that kops deprecates
+	// KubernetesVersion, and is the oldest version that it does not.
+	RenderedBy, DeprecatedBefore string
 	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.WithKubernetesVersion] has overridden it.
 	KubernetesVersion string
 	// UpgradeSteps are the intermediate Kubernetes versions of an upgrade, by minor version. They start as those of

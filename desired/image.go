@@ -141,6 +141,8 @@ func imageRule(m manifest, r *report) {
 // A WrittenImage is the spec.image of an instance group.
 type WrittenImage struct {
 	InstanceGroup string
+	// Group is its Auto Scaling group or node pool.
+	Group topology.Ref
 	// Image is empty if the group names none.
 	Image string
 	// Architecture is that of the group's instance types, as kops's channel spells it: amd64 or arm64.
@@ -153,6 +155,7 @@ func (c Cluster) WrittenImages() (images []WrittenImage) {
 	for _, g := range c.manifest.groups {
 		images = append(images, WrittenImage{
 			InstanceGroup: g.Name(),
+			Group:         c.manifest.ownerRef(g),
 			Image:         g.Spec.Image,
 			Architecture:  strings.Replace(architectureOf(g), "x86_64", "amd64", 1),
 		})

@@ -118,3 +118,11 @@ var groupInfixes = map[kopsspec.Role]string{kopsspec.ControlPlane: ".masters", k
 func (m manifest) groupRef(g kopsspec.InstanceGroup) topology.Ref {
 	return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: m.qualifiedName(g.Name() + groupInfixes[g.Role()])}
 }
+
+// ownerRef returns what the group's instances belong to: its Auto Scaling group, or Karpenter's node pool.
+func (m manifest) ownerRef(g kopsspec.InstanceGroup) topology.Ref {
+	if g.UsesKarpenter() {
+		return topology.NodePool{Name: g.Name()}.Ref()
+	}
+	return m.groupRef(g)
+}

@@ -25,12 +25,10 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 			update.MaxUnavailable = topology.Count{}
 		}
 
-		ref := m.groupRef(group)
 		if group.UsesKarpenter() {
-			ref = topology.NodePool{Name: group.Name()}.Ref()
 			update.MaxSurge = topology.Count{} // as in kops: no instance can be detached from Karpenter
 		}
-		updates[ref] = update
+		updates[m.ownerRef(group)] = update
 	}
 	return updates
 }

@@ -186,7 +186,7 @@ func intOrDefault(n *int, fallback int) int {
 	return *n
 }
 
-// scalingRoleRule rejects a CPU target on control-plane groups and Karpenter groups.
+// scalingRoleRule rejects a CPU target on control-plane groups, and on groups that something else scales.
 func scalingRoleRule(m manifest, r *report) {
 	for _, group := range m.groups {
 		if !hasCPUTarget(group) {
@@ -200,8 +200,18 @@ func scalingRoleRule(m manifest, r *report) {
 		case group.UsesKarpenter():
 			r.errorf(group.Source, annotationPath(cpuTarget),
 				"Karpenter scales this group, which has no Auto Scaling group; remove the annotation")
+		case m.isAutoscaled(group):
+			r.errorf(group.Source, annotationPath(cpuTarget),
+				"the cluster autoscaler scales this group too, and each would undo what the other does; "+
+					"remove the annotation, or set spec.autoscale: false")
 		}
 	}
+}
+
+// isAutoscaled reports whether kops hands the group to the cluster autoscaler that it installs.
+func (m manifest) isAutoscaled(group kopsspec.InstanceGroup) bool {
+	optsOut := group.Spec.Autoscale != nil && !*group.Spec.Autoscale
+	return m.Spec.ClusterAutoscaler.Enabled && group.Role() == kopsspec.Node && !optsOut
 }
 
 // scalingRangeRule warns if a group has a CPU target but cannot scale: minSize equals maxSize.

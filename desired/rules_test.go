@@ -208,6 +208,7 @@ var ruleCases = map[string][]ruleCase{
 	"only groups without etcd members scale": {
 		{append(onGroup("nodes", `quorate.dev/scaling-cpu-target: "60"`, "").edits, inNodesSpec("manager: Karpenter", "").edits...), `metadata.annotations["quorate.dev/scaling-cpu-target"]: Karpenter scales this group`},
 		onGroup("master-a", `quorate.dev/scaling-cpu-target: "60"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: control-plane instances run etcd members`),
+		{autoscaledByCPU, `metadata.annotations["quorate.dev/scaling-cpu-target"]: the cluster autoscaler scales this group too`},
 	},
 	"a group with a CPU target has room to scale": {{[]edit{
 		{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"60\"}\n"},

@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/internal/topology"
@@ -31,5 +32,18 @@ func TestACPUTargetIsAPercentage(t *testing.T) {
 		if got := validateCPUTarget(manifest{}, value) == ""; got != good {
 			t.Errorf("%q is accepted: %t, want the opposite", value, got)
 		}
+	}
+}
+
+// autoscaledByCPU gives the workers both a CPU target and the cluster autoscaler.
+var autoscaledByCPU = []edit{
+	{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"60\"}\n"},
+	{"  kubernetesVersion:", "  clusterAutoscaler: {enabled: true}\n  kubernetesVersion:"},
+}
+
+func TestAGroupThatTheAutoscalerLeavesAloneMayHaveACPUTarget(t *testing.T) {
+	c := renderOne(t, append(slices.Clone(autoscaledByCPU), edit{"  maxSize: 6\n", "  maxSize: 6\n  autoscale: false\n"})...)
+	if policies := topology.Of[topology.ScalingPolicy](c.Topology); len(policies) != 1 {
+		t.Errorf("policies = %v, want one", policies)
 	}
 }

@@ -105,7 +105,7 @@ func (r *repository) onResult(reason schedule.Reason, c desired.Cluster, result 
 	r.service.cfg.Listeners.OnResult(reason, c, result)
 }
 
-// collectExpiryMetrics sets the metrics of when a cluster's etcd was last backed up and when its certificates expire.
+// collectExpiryMetrics sets the metrics of when a cluster's etcd was last backed up and when its API servers' certificates expire.
 func (s *Service) collectExpiryMetrics(c desired.Cluster, planned planning.Planned) {
 	ctx := context.Background() // each request has its own timeout
 	if planned.Stopped() {
@@ -120,8 +120,7 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned planning.Plann
 		}
 	}
 
-	instances := planned.State.Instances
-	for kind, end := range inspector.Certificates(ctx, c, instances).EarliestExpiries(instances) {
-		s.metrics.SetCertificateExpiry(c.Name, kind, end)
+	if end, isKnown := inspector.Certificates(ctx, c, planned.State.Instances).EarliestExpiries(planned.Upkeep())["api-server"]; isKnown {
+		s.metrics.SetCertificateExpiry(c.Name, "api-server", end)
 	}
 }

@@ -155,7 +155,6 @@ func (a *assessment) buildReport() Report {
 	report := Report{
 		State:          a.overallState(),
 		Pending:        a.sumUp(a.listShownPending()),
-		Warnings:       a.listCertificateWarnings(),
 		Workers:        a.countWantedWorkers(),
 		ObservedAt:     a.At,
 		FailedJoins:    a.failedJoins,

@@ -11,17 +11,13 @@ import (
 
 const day = 24 * time.Hour
 
-// kops issues all certificates of a node for certificateLifetime, plus a part of certificateSkew that depends on the node. See
+// kops issues all certificates of a node for certificateLifetime, plus a part of CertificateSkew that depends on the node. See
 // IssueCert.Run in its upup/pkg/fi/nodeup/nodetasks for the control plane, and cmd/kops-controller/pkg/server for other nodes.
 // etcd-manager's own certificates last longer: two years (CertDuration in its pkg/pki).
-const (
-	certificateLifetime = 455 * day
-	certificateSkew     = 30 * day
-)
+const certificateLifetime = 455 * day
 
-// CertificateNotice is how long before their expiry a node's certificates are reported. It is that of the chart's alert, and
-// includes a monthly maintenance window.
-const CertificateNotice = 30 * day
+// CertificateSkew is how much longer than [EstimateExpiry] says the certificates of a node may last.
+const CertificateSkew = 30 * day
 
 // EstimateExpiry returns the earliest time at which the certificates of an instance with this launch time expire. It needs no
 // answer from the instance, which gives none once they have.
@@ -45,44 +41,8 @@ func (c Cluster) ListOldestNodes() (oldest []topology.Instance) {
 	return oldest
 }
 
-// CheckCertificates returns a condition about an instance's group if its certificates expire within [CertificateNotice], or may
-// have expired. It gives dates rather than durations, because a status is stored for weeks.
-func CheckCertificates(instance topology.Instance, now time.Time) condition.Condition {
-	group := instance.Owner()
-	expiry := EstimateExpiry(instance.Launched)
-
-	switch {
-	case mayHaveExpired(instance.Launched, now):
-		return condition.Of(condition.CertificatesOverdue,
-			"instance", instance.ID,
-			"group", group.Name,
-			"launched", formatDate(instance.Launched),
-		).WithSubject(group)
-	case expiry.Sub(now) < CertificateNotice:
-		return condition.Of(condition.CertificatesExpire,
-			"instance", instance.ID,
-			"group", group.Name,
-			"earliest", formatDate(expiry),
-			"latest", formatDate(expiry.Add(certificateSkew)),
-		).WithSubject(group)
-	}
-	return condition.Condition{}
-}
-
 func mayHaveExpired(launched, now time.Time) bool {
 	return !launched.IsZero() && !now.Before(EstimateExpiry(launched))
-}
-
-func formatDate(t time.Time) string { return t.UTC().Format(time.DateOnly) }
-
-// listCertificateWarnings returns [Report.Warnings].
-func (a *assessment) listCertificateWarnings() (warnings []condition.Condition) {
-	for _, instance := range a.ListOldestNodes() {
-		if warning := CheckCertificates(instance, a.At); warning.IsSet() {
-			warnings = append(warnings, warning)
-		}
-	}
-	return warnings
 }
 
 // blameCertificates returns the finding for an API that does not answer, if expired certificates would explain that. They would

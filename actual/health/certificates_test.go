@@ -5,10 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/topology"
 )
 
 // aged makes the instances with these indexes as old as given. The first three are the control plane.
@@ -142,45 +139,6 @@ func TestAFailureOfOldControlPlaneNodesPointsToTheirCertificates(t *testing.T) {
 			}
 			if tc.wantText == "" && strings.Contains(text, "certificates") {
 				t.Errorf("the worst finding blames the certificates: %s", text)
-			}
-		})
-	}
-}
-
-func TestEachGroupIsWarnedOfItsOldestNode(t *testing.T) {
-	cases := []struct {
-		name    string
-		changes []change
-		want    []string
-	}{
-		{
-			name:    "more than 30 days are left",
-			changes: []change{aged(424, 0, 3)},
-		},
-		{
-			name:    "a control-plane node has less",
-			changes: []change{aged(426, 0)},
-			want:    []string{"the certificates of instance a in control-plane-a expire between 2026-03-30 and 2026-04-29"},
-		},
-		{
-			name:    "the older of two workers is named, without the API",
-			changes: []change{aged(440, 3), aged(455, 4), silenceAPI},
-			want:    []string{"the certificates of instance w2 in nodes may have expired, because it was launched on 2024-12-01"},
-		},
-		{
-			name:    "a bastion has no certificates",
-			changes: []change{aged(490, 3), func(o *evidence) { o.Instances[3].Role = topology.Bastion }},
-		},
-	}
-	for _, tc := range cases {
-		t.Run(tc.name, func(t *testing.T) {
-			var got []string
-			for _, warning := range assessAfter(Report{}, tc.changes...).Warnings {
-				got = append(got, warning.Cause())
-			}
-
-			if d := cmp.Diff(tc.want, got); d != "" {
-				t.Errorf("warnings (-want +got):\n%s", d)
 			}
 		})
 	}

@@ -38,8 +38,6 @@ type Report struct {
 	Findings []condition.Condition `json:"findings,omitempty"`
 	// Pending are the nodes and pods that are starting or being replaced. Each moves to Findings if it takes too long.
 	Pending []condition.Condition `json:"pending,omitempty"`
-	// Warnings have one condition for each group whose certificates expire soon, or may have. They do not affect the state.
-	Warnings []condition.Condition `json:"-"`
 	// Etcd has the member counts of the observed etcd clusters, main first.
 	Etcd       []Quorum  `json:"etcd,omitempty"`
 	ObservedAt time.Time `json:"observedAt,omitzero"`

@@ -102,6 +102,29 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.cluster }} ({{ $labels.certificate }}) expires in {{ humanizeDuration $value }}"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratecertificateends
+      - alert: QuorateUpgradeDue
+        expr: >-
+          quorate_upkeep_items{kind=~"kubernetes|kops|image", state="due"} > 0
+          unless on (cluster) quorate_stopped == 1
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "An upgrade of {{ $labels.cluster }} is due ({{ $labels.kind }})"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateupgradedue
+      - alert: QuorateUpgradeRequired
+        expr: quorate_upkeep_items{kind=~"kubernetes|kops", state=~"required|deprecated"} > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "kops or its channel no longer supports the {{ $labels.kind }} version of {{ $labels.cluster }} in full"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateupgraderequired
+      - alert: QuorateUpgradesUnknown
+        expr: quorate_upkeep_items{kind="kubernetes", state="unknown"} > 0
+        for: 2h
+        labels: {severity: info}
+        annotations:
+          summary: "It is unknown whether an upgrade of {{ $labels.cluster }} is due"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateupgradesunknown
       - alert: QuorateNotReconciled
         expr: time() - quorate_due_timestamp_seconds > 1800
         labels: {severity: warning}

@@ -38,7 +38,8 @@ func statusCommand() *cobra.Command {
 		Long: fmt.Sprintf(`Show each cluster's health and sync, with the age of the observation and the
 reason for any problem. Clusters that need attention come first. With CLUSTER,
 describe that one: each reason with who must act, the remedy and the details,
-and how many instances of each group are wanted, up to date and ready.
+which versions, images and certificates are due, and how many instances of each
+group are wanted, up to date and ready.
 
 The data comes from AWS, etcd and Kubernetes, or with --server from a running
 service. $QUORATE_SERVER is ignored if you give a PATH or --state-store. Nothing
@@ -126,6 +127,9 @@ func (o *statusOptions) writeStatuses(cmd *cobra.Command, all []status.Status, n
 
 	fmt.Fprintln(w)
 	if err := statustext.WriteOutlooks(w, all, now); err != nil {
+		return err
+	}
+	if err := statustext.WriteUpkeep(w, all); err != nil {
 		return err
 	}
 	return statustext.WriteServices(w, all)

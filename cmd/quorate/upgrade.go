@@ -22,20 +22,24 @@ func upgradeCommand() *cobra.Command {
 	var opts upgradeOptions
 	cmd := &cobra.Command{
 		Use:   "upgrade [CLUSTER] [PATH…]",
-		Short: "Update manifests to the Kubernetes patch release and images that kops recommends",
+		Short: "Edit manifests to update the versions, images and certificates that are due",
 		Example: `  quorate upgrade clusters/dev
   quorate upgrade clusters/dev --kubernetes-version 1.35`,
-		Long: fmt.Sprintf(`Update manifests (by default those under the current folder) to the Kubernetes
-patch release and the images that their kops channel recommends. Comments and
-formatting are kept; for a template, the file that contains the value is edited.
-Nothing is downgraded, and custom images are left alone.
+		Long: fmt.Sprintf(`Edit manifests (by default those under the current folder) for everything that
+quorate status shows as due: Kubernetes, kops, images, CAs and the certificates
+of nodes. Comments and formatting are kept; for a template, the file that
+contains the value is edited. Nothing is downgraded, and custom images are left
+alone. A version of Kubernetes that kops deprecates gets its last patch release,
+and after that the next minor version.
 
-It only edits files, and needs no AWS access: commit the edits to apply them.
+It only edits files: commit the edits to apply them. It reads AWS as quorate plan
+does. Without access, it still updates Kubernetes and dated Ubuntu images.
 Exits %d if an edit cannot be made.`, exitFailure),
 		RunE: func(cmd *cobra.Command, _ []string) error { return opts.run(cmd.Context(), cmd) },
 	}
 
 	opts.addFlags(cmd)
+	opts.accessConfig = addAccessFlags(cmd, keysOnRequest)
 	cmd.Flags().StringVar(&opts.version, "kubernetes-version", "",
 		"upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
 	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "print the changes without editing files")
@@ -55,6 +59,7 @@ type upgradeOptions struct {
 	selection
 	version, output string
 	dryRun          bool
+	accessConfig    func() access.Config
 }
 
 // upgradeReport is the JSON output.
@@ -75,7 +80,11 @@ func (o *upgradeOptions) run(ctx context.Context, cmd *cobra.Command) error {
 		return err
 	}
 
-	recommended := upgrade.Recommend(ctx, access.NewChannelFetcher(), clusters, o.version)
+	cfg := o.accessConfig()
+	cfg.ReadOnly = true
+	provider := access.New(cfg)
+
+	recommended := upgrade.Recommend(ctx, provider.Channels(), access.Inspector{Provider: provider}, clusters, o.version)
 	edits := editor.Edit(recommended.Changes)
 	if err := ctx.Err(); err != nil {
 		return err

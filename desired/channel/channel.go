@@ -1,7 +1,7 @@
-// Package channel reads the Kubernetes versions and images that a kops channel recommends.
+// Package channel reads the versions of Kubernetes and kops, and the images, that a kops channel recommends.
 //
 // [Resolve] turns a manifest's spec.channel into a URL, a [Fetch] from [NewFetcher] reads it, and [Parse] decodes the text.
-// [Fetch.Load] does all three.
+// [Fetch.Load] does all three, and a [Watcher] does that in the background.
 package channel
 
 import (
@@ -37,11 +37,19 @@ type spec struct {
 		Architecture string `json:"architectureID"`
 		Range        string `json:"kubernetesVersion"`
 	} `json:"images"`
-	KubernetesVersions []struct {
-		Range       string `json:"range"`
-		Recommended string `json:"recommendedVersion"`
-	} `json:"kubernetesVersions"`
+	KubernetesVersions []versionEntry `json:"kubernetesVersions"`
+	KopsVersions       []versionEntry `json:"kopsVersions"`
 }
+
+type versionEntry struct {
+	Range       string `json:"range"`
+	Recommended string `json:"recommendedVersion"`
+	Required    string `json:"requiredVersion"`
+}
+
+// Advice is what a channel says to the users of one version of Kubernetes or kops. A field is empty if the channel has no valid
+// version for it. Either can be older than the version in use.
+type Advice struct{ Recommended, Required string }
 
 // Parse decodes a channel. Like kops, it ignores unknown fields and needs no apiVersion or kind.
 func Parse(text string) (Channel, error) {
@@ -57,6 +65,35 @@ func Parse(text string) (Channel, error) {
 	return Channel{spec: *document.Spec}, nil
 }
 
+// AdviseKubernetes returns what the channel says to a cluster on a version of Kubernetes.
+func (c Channel) AdviseKubernetes(version string) Advice {
+	return findAdvice(c.spec.KubernetesVersions, version)
+}
+
+// AdviseKops returns what the channel says to the users of a version of kops.
+func (c Channel) AdviseKops(version string) Advice { return findAdvice(c.spec.KopsVersions, version) }
+
+func findAdvice(entries []versionEntry, version string) Advice {
+	current, err := semver.ParseTolerant(version)
+	if err != nil {
+		return Advice{}
+	}
+
+	normalize := func(text string) string {
+		parsed, err := semver.ParseTolerant(text)
+		if err != nil {
+			return ""
+		}
+		return parsed.String()
+	}
+	for _, entry := range entries {
+		if inRange(entry.Range, current) {
+			return Advice{Recommended: normalize(entry.Recommended), Required: normalize(entry.Required)}
+		}
+	}
+	return Advice{}
+}
+
 // RecommendedPatch returns the version that the channel recommends to a cluster on version, such as "1.34.8" for "v1.34.2".
 // It returns "" if the channel recommends no version of the same minor. The result can be older than version.
 func (c Channel) RecommendedPatch(version string) string {
@@ -65,22 +102,18 @@ func (c Channel) RecommendedPatch(version string) string {
 		return ""
 	}
 
-	for _, entry := range c.spec.KubernetesVersions {
-		if !inRange(entry.Range, current) {
-			continue
-		}
-
-		recommended, err := semver.ParseTolerant(entry.Recommended)
-		if err != nil {
-			return ""
-		}
-		if recommended.Major != current.Major || recommended.Minor != current.Minor {
-			return ""
-		}
-		return recommended.String()
+	recommended := c.AdviseKubernetes(version).Recommended
+	if !strings.HasPrefix(recommended, fmt.Sprintf("%d.%d.", current.Major, current.Minor)) {
+		return ""
 	}
-	return ""
+	return recommended
 }
+
+// imageName matches valid image names. It keeps a channel from injecting other text into a manifest.
+var imageName = regexp.MustCompile(`^[\w./:*+-]{1,300}$`)
+
+// IsImageName reports whether a channel's text can be written into a manifest as an image.
+func IsImageName(text string) bool { return imageName.MatchString(text) }
 
 // RecommendedImage returns the image for an architecture ("amd64" or "arm64") and a Kubernetes version, as spec.image spells it.
 // It returns "" if the channel has none.

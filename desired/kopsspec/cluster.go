@@ -41,6 +41,7 @@ type ClusterSpec struct {
 	AdditionalPolicies     map[string]string   `json:"additionalPolicies"`
 	CloudLabels            map[string]string   `json:"cloudLabels"`
 	CloudProvider          string              `json:"cloudProvider"`
+	ClusterAutoscaler      ClusterAutoscaler   `json:"clusterAutoscaler"`
 	ConfigBase             string              `json:"configBase"`
 	DNSZone                string              `json:"dnsZone"`
 	EtcdClusters           []EtcdCluster       `json:"etcdClusters"`
@@ -144,3 +145,8 @@ type SSHCredential struct {
 
 // Cluster returns the cluster name in the credential's [ClusterLabel].
 func (s SSHCredential) Cluster() string { return s.Metadata.Labels[ClusterLabel] }
+
+// ClusterAutoscaler says whether kops installs the cluster autoscaler.
+type ClusterAutoscaler struct {
+	Enabled bool `json:"enabled"`
+}

@@ -9,7 +9,7 @@ import (
 
 // cacheFormat is part of every cache key. Increment it when the responses that kops gets from Quorate's fake AWS or the format of
 // an entry change.
-const cacheFormat = 1
+const cacheFormat = 2
 
 // maxCacheBytes bounds the directory of kops's output. It is enough for several renderings of each of 100 clusters.
 const maxCacheBytes = 512 << 20

@@ -42,7 +42,7 @@ func (j *job) sketchFromPrediction(ctx context.Context) (Result, bool) {
 	if len(result.Problems) > 0 {
 		return Result{}, false
 	}
-	return Result{KopsVersion: result.KopsVersion, Topology: result.Topology}, true
+	return Result{KopsVersion: result.KopsVersion, DeprecatedBefore: result.DeprecatedBefore, Topology: result.Topology}, true
 }
 
 // predictRequest guesses the full request that will follow a sketch, from the facts of the last full request. Planning a

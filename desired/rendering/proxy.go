@@ -80,7 +80,8 @@ func (p *proxy) runKops(ctx context.Context, workspace *kopsbin.Workspace, args 
 	p.mu.Unlock()
 
 	workspace.Log = &retryWatcher{stop: stop, failed: taskError{}}
-	_, err := workspace.Run(ctx, args...)
+	printed, err := workspace.Run(ctx, args...)
+	p.updateRecorded(func(output *updateOutput) { output.DeprecatedBefore = findDeprecation(printed.Stdout) })
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}

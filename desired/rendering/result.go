@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/terraform"
@@ -19,6 +20,10 @@ import (
 type Result struct {
 	// KopsVersion is the version of kops that produced the result, such as 1.36.2.
 	KopsVersion string `json:"kopsVersion"`
+	// DeprecatedBefore is set if kops warns that the cluster's version of Kubernetes is deprecated. It is the oldest that is not.
+	DeprecatedBefore string `json:"deprecatedBefore,omitempty"`
+	// Authorities has the expiry of each trusted certificate of the CAs that exist, by keyset.
+	Authorities map[string][]time.Time `json:"-"`
 	// Groups has the boot configuration of each instance group, by the group's name in the manifests. Karpenter's groups are not
 	// included: their files are in Files.
 	Groups map[string]Group `json:"groups,omitempty"`
@@ -89,7 +94,7 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 		return Result{}, fmt.Errorf("kops %s: %w", j.kops.Version, err)
 	}
 
-	result := Result{KopsVersion: j.kops.Version, Topology: converted.Topology}
+	result := Result{KopsVersion: j.kops.Version, DeprecatedBefore: output.DeprecatedBefore, Topology: converted.Topology}
 	if j.request.Sketch && !j.request.WithFiles {
 		return result, nil
 	}
@@ -151,13 +156,15 @@ func isGroupFile(file, group string) bool {
 	return isEtcdManifest && owner == group
 }
 
-// collectSecrets sets the result's Secrets and MissingSecrets. It sets Pending if a keyset, the encryption config or the API load
-// balancer is still missing, so that kops's output is not final.
+// collectSecrets sets the result's Secrets, MissingSecrets and Authorities. It sets Pending if a keyset, the encryption config or
+// the API load balancer is still missing, so that kops's output is not final.
 func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	known, err := publicKeysets(j.request.Store)
 	if err != nil {
 		return err
 	}
+
+	result.Authorities = listAuthorities(known, output.Secrets)
 
 	var pending []string
 	result.Secrets = slices.Clone(output.Secrets)

@@ -29,6 +29,8 @@ type updateOutput struct {
 	Secrets []string `json:"secrets,omitempty"`
 	// Images are the names of the images that kops resolved, by AMI id.
 	Images map[string]string `json:"images,omitempty"`
+	// DeprecatedBefore is [Result.DeprecatedBefore].
+	DeprecatedBefore string `json:"deprecatedBefore,omitempty"`
 	// NeedsAddresses is set if kops asked for the addresses of the API load balancer.
 	NeedsAddresses bool      `json:"needsAddresses,omitempty"`
 	Downloads      downloads `json:"downloads,omitzero"`

@@ -12,6 +12,8 @@ jobs:
   upgrade:
     runs-on: ubuntu-24.04
     environment: quorate-upgrade # keeps the token from jobs on other branches
+    permissions:
+      id-token: write
     strategy:
       fail-fast: false
       matrix:
@@ -26,6 +28,10 @@ jobs:
         run: |
           curl -fsSL -o "$RUNNER_TEMP/quorate.deb" "$QUORATE_DEB"
           sudo apt-get install -y "$RUNNER_TEMP/quorate.deb"
+      - uses: aws-actions/configure-aws-credentials@v4
+        with:
+          role-to-assume: ${{ vars.QUORATE_PLAN_ROLE }}
+          aws-region: ${{ vars.AWS_REGION }}
       - name: Upgrade
         env:
           GH_TOKEN: ${{ secrets.QUORATE_UPGRADE_TOKEN }}

@@ -6,9 +6,16 @@ upgrade:
   parallel:
     matrix:
       - CLUSTERS: [clusters/dev, clusters/prod]
+  id_tokens:
+    AWS_ID_TOKEN:
+      aud: sts.amazonaws.com
+  variables:
+    AWS_ROLE_ARN: $QUORATE_PLAN_ROLE
   before_script:
     - apt-get update && apt-get install -y ca-certificates curl git
     - curl -fsSL -o /tmp/quorate.deb "$QUORATE_DEB" && apt-get install -y /tmp/quorate.deb
+    - echo "$AWS_ID_TOKEN" >/tmp/aws-token
+    - export AWS_WEB_IDENTITY_TOKEN_FILE=/tmp/aws-token
     - git remote set-url origin "https://ci:$QUORATE_UPGRADE_TOKEN@$CI_SERVER_FQDN/$CI_PROJECT_PATH.git"
   script:
     - changes=$(quorate upgrade "$CLUSTERS")

@@ -284,6 +284,7 @@ var importRules = map[string]importRule{
 			"sync/bundle", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules",
 			"sync/state", "sync/status", "sync/view/findings",
+			"sync/upkeep",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
 	},
@@ -331,6 +332,7 @@ var importRules = map[string]importRule{
 			"internal/printable", "internal/topology", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
 			"sync/reconcile/records", "sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status",
+			"sync/upkeep",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
@@ -381,7 +383,7 @@ var importRules = map[string]importRule{
 			"internal/kopsbin", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/lists", "internal/prices",
 			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
-			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules",
+			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules", "sync/upkeep",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
@@ -436,13 +438,19 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/health", "apply", "apply/action", "apply/etcd", "apply/quorum", "desired", "diff", "diff/render",
 			"internal/condition", "internal/karpenter", "internal/printable", "internal/topology", "internal/zoneloss", "sync/rules",
+			"sync/upkeep",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",
+	},
+	"sync/upkeep": {
+		[]string{"actual/health", "desired", "desired/channel", "internal/condition", "internal/printable", "internal/topology"},
+		pureStageReason,
 	},
 	"sync/upgrade": {
 		[]string{
 			"desired", "desired/channel", "desired/layout", "desired/templates", "internal/kopsbin", "internal/lists",
 			"sync/git/manifests",
+			"internal/condition", "sync/upkeep",
 		},
 		"it edits files, and must not be able to reach a cluster",
 	},
@@ -512,6 +520,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/health", "desired", "diff", "internal/condition", "internal/etcdstatus", "internal/kube",
 			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext",
+			"sync/upkeep",
 		},
 		viewReason,
 	},
@@ -519,11 +528,12 @@ var importRules = map[string]importRule{
 		[]string{"diff", "internal/condition", "internal/printable", "sync/audit", "sync/git/changelog", "sync/rollouts"},
 		viewReason,
 	},
-	"sync/view/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status"}, viewReason},
+	"sync/view/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status", "sync/upkeep"}, viewReason},
 	"sync/view/notify": {
 		[]string{
 			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/outbox",
 			"sync/rollouts", "sync/state", "sync/status",
+			"sync/upkeep",
 		},
 		viewReason,
 	},
@@ -535,7 +545,7 @@ var importRules = map[string]importRule{
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},
 	"sync/view/statustext": {
-		[]string{"actual/health", "internal/condition", "internal/printable", "sync/hosts/commitstatus", "sync/status"},
+		[]string{"actual/health", "internal/condition", "internal/printable", "sync/hosts/commitstatus", "sync/status", "sync/upkeep"},
 		viewReason,
 	},
 	"sync/view/web": {
@@ -543,6 +553,7 @@ var importRules = map[string]importRule{
 			"actual/health", "diff/render", "internal/condition", "internal/durable", "internal/netutil", "internal/printable",
 			"internal/watchdog", "internal/zoneloss", "sync/audit", "sync/backups", "sync/git/manifests", "sync/hosts/commitstatus",
 			"sync/git/changelog", "sync/rollouts", "sync/rules", "sync/state", "sync/status", "sync/view/historytext",
+			"sync/upkeep",
 		},
 		"it shows statuses and the plans of pull requests, and page views must never cause AWS calls",
 	},

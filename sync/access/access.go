@@ -101,6 +101,7 @@ type Kops interface {
 type Provider struct {
 	*Accounts
 	connector *connector
+	channels  *channel.Watcher
 
 	// foundKops has the clusters for which [Provider.CheckKops] has succeeded.
 	foundKops sync.Map
@@ -118,7 +119,9 @@ func New(cfg Config) *Provider {
 	}
 
 	accounts := newAccounts(cfg)
-	return &Provider{Accounts: accounts, connector: &connector{cfg: cfg, accounts: accounts}}
+	p := &Provider{Accounts: accounts, connector: &connector{cfg: cfg, accounts: accounts}}
+	p.channels = channel.NewWatcher(p.Channels())
+	return p
 }
 
 // Derive creates a Provider with different roles or permissions that shares p's connections, proxies and rate limits.

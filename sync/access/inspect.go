@@ -140,6 +140,7 @@ func factsOf(inspection reconcile.Inspection) findings.Facts {
 		Health:      newFact(health.ControlPlane{}, cmp.Or(inspection.Input.ControlPlaneErr, errNoControlPlane)),
 		Drains:      inspection.Drains,
 		Plan:        planned.Plan,
+		Upkeep:      planned.UpkeepFacts(),
 		PlanWarnings: append(
 			[]condition.Condition{inspection.PlanFailure, planned.Restore.Waiting(), planned.MissingConfirmation(), planned.ReportedDrift()},
 			planned.Images.DescribeDeregistered()...),

@@ -41,6 +41,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 		Now:            p.cfg.Environment.Now,
 		Store:          p.ClusterStore,
 		Channel:        p.Channels(),
+		Channels:       p.channels,
 		Backups:        p.loadBackups,
 		Cache:          p.cacheOf(cluster.Name),
 		OpenUpgradeAPI: func(ctx context.Context) (planning.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },

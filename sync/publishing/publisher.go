@@ -125,6 +125,7 @@ func (p *Publisher) SetReconciled(ctx context.Context, next status.Status, facts
 		entry.paused = next.Reconcile.Paused
 		entry.replaceStatus(next)
 	})
+	p.cfg.Notifier.SendDue(next)
 	p.cfg.Board.AnswerCheck(next.Name, facts.Began)
 }
 

@@ -95,6 +95,10 @@ func statusFingerprint(s status.Status) string {
 		}
 	}
 
+	for _, item := range s.Upkeep {
+		fmt.Fprint(&key, " ", item.Kind, item.State, item.Current, item.Target)
+	}
+
 	// A command that still named a repaired record would advise deleting it.
 	for _, c := range slices.Concat(s.Conditions, s.Notices) {
 		if c.Is(condition.DocumentDamaged, condition.DocumentKeptAside, condition.TagDamaged, condition.AnnotationDamaged) {

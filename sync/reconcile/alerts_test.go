@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/upkeep"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
@@ -135,6 +136,7 @@ func TestClusterIncidentsFireTheExpectedAlerts(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newDriftScenario(t, tc.manifest)
+				want := append(slices.Clone(tc.want), "QuorateUpgradeDue") // the channel has a newer patch release than these manifests
 				s := newScraper(time.Now())
 				n.runAndScrape(s, 5)
 				tc.begin(n)
@@ -142,7 +144,7 @@ func TestClusterIncidentsFireTheExpectedAlerts(t *testing.T) {
 				if tc.want == nil {
 					n.until("it has come to its end", 3*time.Hour, n.isConverged)
 				}
-				if d := cmp.Diff(tc.want, s.firingAlerts(t)); d != "" {
+				if d := cmp.Diff(want, s.firingAlerts(t)); d != "" {
 					t.Errorf("alerts (-want +got):\n%s\nreported reasons:\n%s", d, strings.Join(n.reasons, "\n"))
 				}
 			})
@@ -216,6 +218,47 @@ func TestServiceProblemsFireTheExpectedAlerts(t *testing.T) {
 			s.scrape()
 			for range 180 {
 				tc.minute(s)
+				s.scrape()
+			}
+			if d := cmp.Diff(tc.want, s.firingAlerts(t)); d != "" {
+				t.Errorf("alerts (-want +got):\n%s", d)
+			}
+		})
+	}
+}
+
+func TestWhatIsDueFiresTheExpectedAlerts(t *testing.T) {
+	t.Parallel()
+	start := time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)
+
+	for name, tc := range map[string]struct {
+		item upkeep.Item
+		want []string
+	}{
+		"it is current":          {upkeep.Item{Kind: upkeep.Kubernetes, State: upkeep.Current}, nil},
+		"a custom image":         {upkeep.Item{Kind: upkeep.Image, State: upkeep.Unchecked}, nil},
+		"a newer image":          {upkeep.Item{Kind: upkeep.Image, State: upkeep.Due}, []string{"QuorateUpgradeDue"}},
+		"a deprecated version":   {upkeep.Item{Kind: upkeep.Kubernetes, State: upkeep.Deprecated}, []string{"QuorateUpgradeRequired"}},
+		"a required kops":        {upkeep.Item{Kind: upkeep.Kops, State: upkeep.Required}, []string{"QuorateUpgradeRequired"}},
+		"a channel that is down": {upkeep.Item{Kind: upkeep.Kubernetes, State: upkeep.Unknown}, []string{"QuorateUpgradesUnknown"}},
+		"a CA": {
+			upkeep.Item{Kind: upkeep.Authority, State: upkeep.Due, Expires: start.Add(upkeep.AuthorityNotice.Due)},
+			[]string{"QuorateCertificateEnds"},
+		},
+		"the certificates of a node": {
+			upkeep.Item{Kind: upkeep.NodeCertificates, State: upkeep.Due, Expires: start.Add(upkeep.NodeNotice.Due)},
+			[]string{"QuorateCertificateEnds"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newScraper(start)
+			in := status.Input{Health: health.Report{State: health.Healthy}, Upkeep: upkeep.Report{tc.item}}
+			in.Cluster.Name = clusterName
+
+			for range 180 {
+				s.recordBackup()
+				s.recordResult(reconcile.Result{Status: status.Build(in)})
 				s.scrape()
 			}
 			if d := cmp.Diff(tc.want, s.firingAlerts(t)); d != "" {

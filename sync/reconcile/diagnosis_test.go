@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // ageControlPlane backdates the control-plane instances, and returns them.
@@ -177,7 +178,7 @@ func TestTheRemedyRevivesAControlPlaneWhoseCertificatesHaveExpired(t *testing.T)
 				if byHand != tc.wantByHand {
 					t.Errorf("the operator terminated %d instances, want %d", byHand, tc.wantByHand)
 				}
-				if warnings := n.last.Status.Health.Warnings; len(warnings) > 0 {
+				if warnings := n.last.Status.Upkeep.Of(upkeep.NodeCertificates).Due(); len(warnings) > 0 {
 					t.Errorf("old nodes are left: %v", warnings)
 				}
 				if len(old) > 1 {

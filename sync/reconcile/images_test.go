@@ -3,6 +3,7 @@ package reconcile
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
@@ -58,7 +59,7 @@ func TestTheStateOfAnImageIsReported(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := planning.Planned{Images: pinning.Images{c.image}, ImageWait: c.wait}
+			p := planning.Planned{Images: pinning.Images{c.image}, ImageWait: c.wait, At: time.Now()}
 			note := ""
 			for _, n := range p.Images.Notes(p.State.Topology) {
 				note += n.Text

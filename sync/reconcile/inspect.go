@@ -130,6 +130,9 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 		service := i.Service.Status
 		service.Health = own.Health
 		service.Layout = own.Layout
+		if i.Planned.Compared {
+			service.Upkeep = own.Upkeep
+		}
 
 		hasValidManifests := i.Planned.Cluster.File != ""
 		service.Provisional = hasValidManifests && !i.isHeld() && i.Planned.Cluster.Digest != i.Service.Digest

@@ -54,8 +54,10 @@ func TestMain(m *testing.M) {
 type serviceProcess struct {
 	// newPatches makes the channel recommend 1.34.9 and 1.35.9.
 	newPatches atomic.Bool
-	region     *awssim.Region
-	killed     atomic.Bool
+	// channelIsDown makes each download of the channel fail.
+	channelIsDown atomic.Bool
+	region        *awssim.Region
+	killed        atomic.Bool
 	// drainsOnly keeps a service without access to Kubernetes from getting quorate.dev/cloud-only.
 	drainsOnly bool
 	// planOnly is quorate run --plan-only.
@@ -242,6 +244,9 @@ func (proc *serviceProcess) accessConfig(w *dependencies) access.Config {
 }
 
 func (proc *serviceProcess) fetchChannel(context.Context, string) (string, error) {
+	if proc.channelIsDown.Load() {
+		return "", errors.New("HTTP status 503")
+	}
 	if proc.newPatches.Load() {
 		return strings.ReplaceAll(kopsnode.StableChannel, ".4}", ".9}"), nil
 	}

@@ -40,6 +40,7 @@ func (r Result) StatusInput() status.Input {
 		RestoreRequested: planned.Restore.Requested,
 		Warnings:         listWarnings(planned),
 		Notices:          slices.Concat(r.damaged, listNotices(planned), listRegressions(r.Report, r.Health)),
+		Upkeep:           planned.Upkeep(),
 		Images:           countImages(planned.Images),
 		Stopped:          planned.Stopped(),
 		Deleted:          r.Err == nil && planned.IsDeleted(),
@@ -98,8 +99,8 @@ func listWarnings(planned planning.Planned) []condition.Condition {
 	return warnings
 }
 
-// listNotices returns the conditions of a plan that block nothing, such as a stopped cluster, outdated nodes that stay, unused IDs in
-// quorate.dev/confirm and newer images.
+// listNotices returns the conditions of a plan that block nothing, such as a stopped cluster, outdated nodes that stay, and unused IDs
+// in quorate.dev/confirm.
 func listNotices(planned planning.Planned) []condition.Condition {
 	var notices []condition.Condition
 	for _, lost := range planned.Plan.LostSettings {
@@ -117,7 +118,7 @@ func listNotices(planned planning.Planned) []condition.Condition {
 	if unused := planned.UnusedConfirmations(); unused.IsSet() {
 		notices = append(notices, unused)
 	}
-	return append(notices, planned.Images.DescribeNewer(planned.ImageWait)...)
+	return notices
 }
 
 // listRegressions returns a condition if workloads got worse during the latest rollout. That keeps the commit from being applied

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // DriftContext returns the context of the commit status that reports a cluster's drift.
@@ -81,12 +82,12 @@ func listCaveats(planned planning.Planned, report apply.Report) []string {
 	}
 
 	// The full condition of a newer image would be truncated before its remedy.
-	newer := planned.Images.DescribeNewer(planned.ImageWait)
+	newer := planned.Upkeep().Of(upkeep.Image).Notices()
 	if len(newer) == 0 {
 		return caveats
 	}
-	if newer[0].Is(condition.ImageUpdateWaits) {
-		return append(caveats, fmt.Sprint("a newer image waits: ", newer[0].Args["why"]))
+	if i := slices.IndexFunc(newer, func(c condition.Condition) bool { return c.Is(condition.ImageUpdateWaits) }); i >= 0 {
+		return append(caveats, fmt.Sprint("a newer image waits: ", newer[i].Args["why"]))
 	}
 	if newer[0].Is(condition.ImageNotPromoted) {
 		return append(caveats, fmt.Sprint("a newer image exists: refresh ", newer[0].Args["cluster"], " first"))

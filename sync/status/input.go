@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // Input is everything that a status is built from. The zero value describes a cluster that needs no change.
@@ -56,6 +57,7 @@ type Input struct {
 	// Warnings need a user's attention, but do not keep the manifests from being applied.
 	Warnings []condition.Condition
 	Notices  []condition.Condition
+	Upkeep   upkeep.Report
 	Images   Images
 	// Stopped is set if the cluster is scaled to zero as its manifests ask, and Deleted if it is deleted as they ask.
 	Stopped, Deleted bool

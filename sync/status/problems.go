@@ -17,7 +17,7 @@ const (
 	sourceDrift     source = "drift"     // the comparison of AWS with the applied manifests
 	sourceHalt      source = "halt"      // a rollout that has halted
 	sourceStep      source = "step"      // a step or a repair that waits
-	sourceAge       source = "age"       // the launch times of the instances
+	sourceAge       source = "age"       // the launch times of the instances, and the certificates of the CAs
 )
 
 // A problem is something in a status that a person must know about, apart from the cluster's health.
@@ -54,6 +54,8 @@ func (p problem) key() string {
 	case p.source == sourceHalt:
 		retryID, _ := p.why.Args["confirm"].(string) // each halt has its own
 		return string(sourceHalt) + " " + retryID
+	case p.why.Is(condition.AuthorityRetires):
+		p.why.MessageID = condition.AuthorityExpires // the start of the rotation neither ends the problem nor is a new one
 	case p.why.Is(condition.ManifestInvalid):
 		subject = p.why.Cause() // a different mistake in the manifests is a different problem
 	case p.why.Is(condition.AccessDenied):
@@ -93,7 +95,7 @@ func (s Status) listProblems() []problem {
 
 	for _, c := range s.Notices {
 		switch {
-		case c.Code == condition.CodeCertificatesExpire:
+		case c.Code == condition.CodeCertificatesExpire, c.Code == condition.CodeAuthorityExpires:
 			problems = append(problems, problem{kind: EventWarning, source: sourceAge, why: c})
 		case c.Is(condition.DocumentDamaged, condition.AnnotationDamaged):
 			problems = append(problems, problem{kind: EventWarning, source: sourceStep, why: c})

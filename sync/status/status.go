@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // Sync says how AWS compares with the manifests, and what happens next. It is independent of health.
@@ -57,6 +58,8 @@ type Status struct {
 	Notices   []condition.Condition `json:"notices,omitempty"`
 	Operation Operation             `json:"operation,omitzero"`
 	Outlook   Outlook               `json:"outlook,omitzero"`
+	// Upkeep says what is due. It affects neither Health nor Sync.
+	Upkeep upkeep.Report `json:"upkeep,omitempty"`
 
 	// Applied means that the manifests are fully applied and verified. Drift (a change made outside Git) that Quorate only
 	// reports may remain.

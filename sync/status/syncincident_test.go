@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // about returns a condition whose cause is its subject.
@@ -53,7 +54,7 @@ func degradedBy(pods ...string) Status {
 }
 
 func warnedOf(message condition.MessageID, group string) Status {
-	return Build(Input{Health: health.Report{State: health.Healthy, Warnings: []condition.Condition{about(message, group)}}})
+	return Build(Input{Health: health.Report{State: health.Healthy}, Upkeep: upkeep.Report{{State: upkeep.Due, Why: about(message, group)}}})
 }
 
 func TestEachProblemIsReportedOnce(t *testing.T) {
@@ -96,6 +97,14 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 				{Build(Input{}), 30},
 			},
 			want: []string{"0 warning nodes", "600 warning nodes", "1200 recovered nodes"},
+		},
+		"a CA is notified once, and is over when its rotation is": {
+			periods: []period{
+				{warnedOf(condition.AuthorityExpires, "kubernetes-ca"), 600},
+				{warnedOf(condition.AuthorityRetires, "kubernetes-ca"), 600},
+				{Build(Input{}), 30},
+			},
+			want: []string{"0 warning kubernetes-ca", "1200 recovered kubernetes-ca"},
 		},
 		"a failure to read the instances renews no certificate": {
 			periods: []period{{warnedOf(condition.CertificatesExpire, "nodes"), 60}, {expired, 600}, {warnedOf(condition.CertificatesExpire, "nodes"), 60}},

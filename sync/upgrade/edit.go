@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
-// An Editor changes versions and images in the files of a repository, and leaves every other byte as it is.
+// An Editor changes versions, images and annotations in the files of a repository, and leaves every other byte as it is.
 //
 // It does not trace where a value comes from, which may be a YAML anchor, a values file or a template. Instead it replaces one
 // occurrence of the old text, rereads all clusters that use the file, and keeps the replacement only if it had the intended
@@ -40,14 +40,14 @@ type Edits struct {
 	Failed  []Note
 }
 
-// Edit makes as many of the changes of versions and images as it can, in memory. If a cluster's version cannot be changed, its
-// images are not changed either.
+// Edit makes as many of the changes as it can, in memory. If a cluster's version cannot be changed, its images
+// are not changed either.
 func (e Editor) Edit(changes []Change) Edits {
 	session := e.newSession(changes)
 
 	edits := Edits{Files: session.files}
-	versions, images := lists.Partition(changes, Change.isVersion)
-	for _, change := range slices.Concat(versions, images) {
+	versions, others := lists.Partition(changes, Change.isVersion)
+	for _, change := range slices.Concat(versions, others) {
 		if session.wanted[change.Field] == "" {
 			continue
 		}
@@ -56,7 +56,7 @@ func (e Editor) Edit(changes []Change) Edits {
 			reason := fmt.Sprintf("cannot change it to %s: %v", change.To, err)
 			edits.Failed = append(edits.Failed, Note{Field: change.Field, Reason: reason})
 			if change.isVersion() { // the version failed, so skip the cluster's images
-				maps.DeleteFunc(session.wanted, func(f Field, _ string) bool { return f.Cluster == change.Cluster })
+				maps.DeleteFunc(session.wanted, func(f Field, _ string) bool { return f.Cluster == change.Cluster && f.Annotation == "" })
 			}
 			continue
 		}
@@ -77,7 +77,7 @@ func (e Editor) localName(path string) string {
 type editSession struct {
 	Editor
 	files  map[string][]byte      // as edited so far
-	wanted map[Field]string       // the new values; a cluster is dropped if its version cannot be changed
+	wanted map[Field]string       // the new values; a cluster's images are dropped if its version cannot be changed
 	units  map[string]layout.Unit // by cluster
 }
 
@@ -140,12 +140,14 @@ func (s editSession) applyChange(change Change) error {
 	if len(invalid) > 0 {
 		return invalid[0]
 	}
+	if change.From == "" {
+		return errors.New("no file of the cluster has a place for it; write it by hand")
+	}
 	from := strings.TrimPrefix(change.From, "v")
 	return fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", from)
 }
 
-// checkSideEffects returns an error if the trial edit of the file at path also changes a cluster, a version or an image that must
-// stay as it is.
+// checkSideEffects returns an error if the trial edit of the file at path also changes a cluster or a field that must stay as it is.
 func (s editSession) checkSideEffects(edited layout.Unit, path string, trial map[string][]byte) error {
 	name := s.localName(path)
 	isOutsideUnit := edited.Path != "." && !strings.HasPrefix(path, edited.Path+"/")
@@ -177,7 +179,8 @@ func (s editSession) checkSideEffects(edited layout.Unit, path string, trial map
 func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 	oldValues := fieldValues(before)
 	newValues := fieldValues(after)
-	fields := slices.SortedFunc(maps.Keys(oldValues), func(a, b Field) int { return strings.Compare(a.String(), b.String()) })
+	fields := slices.Concat(slices.Collect(maps.Keys(oldValues)), slices.Collect(maps.Keys(newValues)))
+	slices.SortFunc(fields, func(a, b Field) int { return strings.Compare(a.String(), b.String()) })
 
 	for _, cluster := range before.Clusters {
 		upgraded := false
@@ -189,7 +192,7 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 			switch {
 			case s.wanted[field] == newValues[field] && newValues[field] != "":
 				upgraded = true
-			case field.isVersion():
+			case field.InstanceGroup == "":
 				return cluster.Name
 			default:
 				return "instance group " + field.InstanceGroup + " of " + cluster.Name
@@ -213,13 +216,18 @@ func (s editSession) parseUnit(unit layout.Unit, files map[string][]byte) manife
 	return s.Reader.Read(listing, s.Store)[unit.Path]
 }
 
-// fieldValues returns the Kubernetes version of each cluster of a unit, and the image of each instance group.
+// fieldValues returns the Kubernetes version of each cluster of a unit, the image of each instance group, and their annotations.
 func fieldValues(unit manifests.Unit) map[Field]string {
 	fields := map[Field]string{}
 	for _, cluster := range unit.Clusters {
 		fields[Field{Cluster: cluster.Name}] = cluster.KubernetesVersion
 		for _, written := range cluster.WrittenImages() {
 			fields[Field{Cluster: cluster.Name, InstanceGroup: written.InstanceGroup}] = written.Image
+		}
+		for group, annotations := range cluster.Annotations() {
+			for name, value := range annotations {
+				fields[Field{Cluster: cluster.Name, InstanceGroup: group, Annotation: name}] = value
+			}
 		}
 	}
 	return fields
@@ -271,11 +279,19 @@ func withFiles(unit layout.Unit, files map[string][]byte) layout.Unit {
 	return unit
 }
 
-// candidateEdits yields one copy of text for each occurrence of the old value, with that occurrence replaced.
+// candidateEdits yields one copy of text for each occurrence of the old value, with that occurrence replaced. For an
+// annotation, the copies in which its own line is edited or added come first.
 func candidateEdits(text []byte, change Change) iter.Seq[[]byte] {
 	from, to := searchTexts(change)
 
 	return func(yield func([]byte) bool) {
+		if change.Annotation != "" {
+			for edited := range annotationEdits(text, change) {
+				if !yield(edited) {
+					return
+				}
+			}
+		}
 		if from == "" {
 			return
 		}
@@ -301,6 +317,10 @@ func candidateEdits(text []byte, change Change) iter.Seq[[]byte] {
 func searchTexts(change Change) (from, to string) {
 	if change.isVersion() {
 		return strings.TrimPrefix(change.From, "v"), strings.TrimPrefix(change.To, "v")
+	}
+
+	if !change.isImage() {
+		return change.From, change.To
 	}
 
 	dateStart := strings.LastIndex(change.From, "-") + 1

@@ -1,13 +1,15 @@
-// Package upgrade edits manifests to take clusters to the Kubernetes version and the images that kops recommends.
+// Package upgrade edits manifests, so that a commit ends what is due in their clusters.
 //
-// [Recommend] compares clusters with their channels, and [Editor.Edit] makes the changes in the text of their files. The command
+// [Recommend] turns the items of package upkeep into changes, and [Editor.Edit] makes those in the text of the files. The command
 // quorate upgrade calls these two.
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
@@ -15,22 +17,30 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/internal/kopsbin"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
-// A Field is the Kubernetes version of a cluster, or the image of one of its instance groups.
+// A Field is the Kubernetes version of a cluster, the image of one of its instance groups, or an annotation of either.
 type Field struct {
 	Cluster string `json:"cluster"`
-	// InstanceGroup is empty for the Kubernetes version.
+	// InstanceGroup is empty for a field of the Cluster.
 	InstanceGroup string `json:"instanceGroup,omitempty"`
+	// Annotation is empty for the Kubernetes version and for an image.
+	Annotation string `json:"annotation,omitempty"`
 }
 
-func (f Field) isVersion() bool { return f.InstanceGroup == "" }
+func (f Field) isVersion() bool { return f.InstanceGroup == "" && f.Annotation == "" }
+
+func (f Field) isImage() bool { return f.InstanceGroup != "" && f.Annotation == "" }
 
 func (f Field) String() string {
-	if f.isVersion() {
+	switch {
+	case f.isVersion():
 		return f.Cluster + ": Kubernetes"
+	case f.InstanceGroup == "":
+		return f.Cluster + ": " + f.Annotation
 	}
-	return f.Cluster + ": image of " + f.InstanceGroup
+	return f.Cluster + ": " + cmp.Or(f.Annotation, "image") + " of " + f.InstanceGroup
 }
 
 // A Change gives a field a new value.
@@ -43,7 +53,9 @@ type Change struct {
 	file string
 }
 
-func (c Change) String() string { return fmt.Sprintf("%s %s → %s", c.Field, c.From, c.To) }
+func (c Change) String() string {
+	return fmt.Sprintf("%s %s → %s", c.Field, cmp.Or(c.From, "unset"), c.To)
+}
 
 // A Note says why a field is not changed.
 type Note struct {
@@ -53,20 +65,16 @@ type Note struct {
 
 func (n Note) String() string { return fmt.Sprintf("%s: %s", n.Field, n.Reason) }
 
-// A Recommendation is the result of [Recommend]. For each cluster, the change of version comes before the changes of images.
+// A Recommendation is the result of [Recommend]. For each cluster, the change of version comes before the others.
 type Recommendation struct {
 	Changes []Change
-	// Skipped are the fields that are left unchanged on purpose. Failed are the clusters that could not be compared with their
-	// channel, or cannot go to the requested version.
+	// Skipped are the fields that are left unchanged on purpose, or for lack of access to AWS. Failed are the clusters that
+	// could not be compared with their channel, or cannot go to the requested version.
 	Skipped, Failed []Note
 }
 
-var (
-	// targetVersion matches versions such as 1.35, v1.35.4 and 1.36.0-rc.1.
-	targetVersion = regexp.MustCompile(`^v?1\.\d+(\.\d+(-[0-9a-z.]+)?)?$`)
-	// imageName matches valid image names. It keeps a channel from injecting other text into a manifest.
-	imageName = regexp.MustCompile(`^[\w./:*+-]{1,300}$`)
-)
+// targetVersion matches versions such as 1.35, v1.35.4 and 1.36.0-rc.1.
+var targetVersion = regexp.MustCompile(`^v?1\.\d+(\.\d+(-[0-9a-z.]+)?)?$`)
 
 // CheckVersion returns an error unless version is empty, a Kubernetes minor version such as 1.35, or an exact one such as 1.35.4.
 func CheckVersion(version string) error {
@@ -80,9 +88,14 @@ func CheckVersion(version string) error {
 	return nil
 }
 
-// Recommend finds the changes that take clusters to a Kubernetes version, and to the channel's images for it. version is exact
-// (1.35.4), a minor version (1.35), or empty for each cluster's own minor; the channel supplies the patch. Nothing is downgraded.
-func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Cluster, version string) (result Recommendation) {
+// An Observer finds what only AWS and the state store know of a cluster. access.Inspector implements it.
+type Observer interface {
+	UpkeepFacts(ctx context.Context, cluster desired.Cluster) (upkeep.Facts, error)
+}
+
+// Recommend finds the changes that end what is due in the clusters. version is the Kubernetes version to take them to: exact (1.35.4),
+// a minor version (1.35), or empty for the one that is due. Nothing is downgraded.
+func Recommend(ctx context.Context, fetch channel.Fetch, observer Observer, clusters []desired.Cluster, version string) (result Recommendation) {
 	type loaded struct {
 		channel.Channel
 		err error
@@ -90,10 +103,16 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 	channels := map[string]loaded{}
 
 	for _, cluster := range clusters {
-		field := Field{Cluster: cluster.Name}
 		if cluster.Policy.Deletion || cluster.Policy.Stopped {
-			result.skip(field, "the cluster is stopped, or is being deleted")
+			result.skip(Field{Cluster: cluster.Name}, "the cluster is stopped, or is being deleted")
 			continue
+		}
+
+		// The manifests and the channel are enough for the version and for dated images, so a job without credentials still gets those.
+		facts, err := observer.UpkeepFacts(ctx, cluster)
+		if err != nil {
+			facts = upkeep.FactsOf(cluster)
+			facts.Unplanned = "the cluster cannot be read from AWS: " + err.Error()
 		}
 
 		fetched, known := channels[cluster.Channel()]
@@ -101,61 +120,58 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 			fetched.Channel, fetched.err = fetch.Load(ctx, cluster.Channel())
 			channels[cluster.Channel()] = fetched
 		}
-		if fetched.err != nil {
-			result.fail(field, fetched.err)
-			continue
-		}
+		facts.Channel, facts.ChannelErr = fetched.Channel, fetched.err
 
-		if err := result.addCluster(cluster, fetched.Channel, version); err != nil {
-			result.fail(field, err)
-		}
+		result.addCluster(cluster, facts, version)
 	}
 	return result
 }
 
-// addCluster adds the changes that take a cluster to version and to the channel's images for it. version is exact, a minor
-// version, or empty for the cluster's own minor.
-func (r *Recommendation) addCluster(cluster desired.Cluster, ch channel.Channel, version string) error {
-	target, err := r.addVersion(cluster, ch, version)
+// addCluster adds the changes of one cluster.
+func (r *Recommendation) addCluster(cluster desired.Cluster, facts upkeep.Facts, version string) {
+	// The channel's images depend on the version, so they are chosen for the new one, or not at all.
+	target, err := r.addVersion(cluster, facts, version)
 	if err != nil {
-		return err
+		r.fail(Field{Cluster: cluster.Name}, err)
 	}
+	facts.Kubernetes = cmp.Or(target, facts.Kubernetes)
+	report := upkeep.Assess(facts)
 
-	for _, written := range cluster.WrittenImages() {
-		r.addImage(cluster, written, ch.RecommendedImage(written.Architecture, target), ch)
+	if err == nil {
+		r.addImages(cluster, report.Of(upkeep.Image))
 	}
-	return nil
+	r.addRefresh(cluster, report.Of(upkeep.Image))
+	r.addKops(cluster, report.Of(upkeep.Kops)[0])
+	r.addRotation(cluster, report.Of(upkeep.Authority))
+	r.addRolls(cluster, report.Of(upkeep.NodeCertificates))
 }
 
 // addVersion adds the change of a cluster's Kubernetes version, if one is due. It returns the version that the cluster then has.
-func (r *Recommendation) addVersion(cluster desired.Cluster, ch channel.Channel, version string) (string, error) {
+func (r *Recommendation) addVersion(cluster desired.Cluster, facts upkeep.Facts, version string) (string, error) {
+	if facts.ChannelErr != nil {
+		return "", facts.ChannelErr
+	}
+
 	field := Field{Cluster: cluster.Name}
 	current := cluster.KubernetesVersion
-	currentMinor := semver.MajorMinor(withV(current))
 
 	target := version
 	switch {
 	case version == "":
-		target = ch.RecommendedPatch(current)
+		target = r.findDueVersion(field, upkeep.Assess(facts).Of(upkeep.Kubernetes))
+		if target == "" {
+			return current, nil
+		}
 	case strings.Count(version, ".") == 1: // a minor version
-		target = ch.RecommendedPatch(version)
+		target = facts.Channel.RecommendedPatch(version)
 		if target == "" {
 			return "", fmt.Errorf("its channel recommends no patch of %s; name one", version)
 		}
 	}
 
-	if target == "" {
-		reason := "its channel recommends no patch of " + strings.TrimPrefix(currentMinor, "v")
-		if cluster.Channel() == channel.None {
-			reason = "spec.channel is none; remove it, or name a version"
-		}
-		r.skip(field, reason)
-		return current, nil
-	}
-
 	// A cluster may be ahead of its channel. That is only an error if the user has asked for the older version.
 	order := semver.Compare(withV(target), withV(current))
-	asksForOwnMinor := version == "" || withV(version) == currentMinor
+	asksForOwnMinor := withV(version) == semver.MajorMinor(withV(current))
 	if order < 0 && !asksForOwnMinor {
 		return "", fmt.Errorf("%s is older than %s, and a cluster is never downgraded", target, current)
 	}
@@ -175,6 +191,19 @@ func (r *Recommendation) addVersion(cluster desired.Cluster, ch channel.Channel,
 	return target, nil
 }
 
+// findDueVersion returns the first target of the items, so that a deprecated version gets its last patch before the next minor
+// version. If there is none, it notes why, and returns "".
+func (r *Recommendation) findDueVersion(field Field, items upkeep.Report) string {
+	if at := slices.IndexFunc(items, func(item upkeep.Item) bool { return item.Target != "" }); at >= 0 {
+		return items[at].Target
+	}
+
+	if last := items[len(items)-1]; last.State != upkeep.Current {
+		r.skip(field, last.Why.Cause()+"; name a version with --kubernetes-version")
+	}
+	return ""
+}
+
 // checkKopsSupport returns an error if the target version of Kubernetes is newer than any kops that the cluster may use.
 func checkKopsSupport(cluster desired.Cluster, target string) error {
 	newestKops := kopsbin.NewestMinor
@@ -185,25 +214,6 @@ func checkKopsSupport(cluster desired.Cluster, target string) error {
 		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, newestKops)
 	}
 	return nil
-}
-
-// addImage adds the change of an instance group's image to the recommended one. It leaves custom images, unset images and newer
-// images unchanged.
-func (r *Recommendation) addImage(cluster desired.Cluster, written desired.WrittenImage, recommended string, ch channel.Channel) {
-	current := written.Image
-	if current == recommended || !imageName.MatchString(recommended) || channel.IsOlderImage(recommended, current) {
-		return
-	}
-
-	field := Field{Cluster: cluster.Name, InstanceGroup: written.InstanceGroup}
-	switch {
-	case current == "":
-		r.skip(field, "it names none, and keeps the AMI that it has; to upgrade it, write image: "+recommended)
-	case !ch.IsStockImage(current):
-		r.skip(field, "it is a custom image")
-	default:
-		r.Changes = append(r.Changes, Change{Field: field, From: current, To: recommended, file: cluster.File})
-	}
 }
 
 func (r *Recommendation) skip(field Field, reason string) {

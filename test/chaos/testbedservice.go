@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -97,7 +98,7 @@ func (t *testbed) environment() access.Environment {
 	client := kubeclient.New(t.kubernetes.Clientset(), t.clock.Now)
 	return access.Environment{
 		HTTP: &http.Client{Transport: inProcessTransport{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
-		Kops: t.kops, Etcd: t, Kubernetes: func(string) *kubeclient.Cluster { return &client },
+		Channel: kopsnode.FetchChannel, Kops: t.kops, Etcd: t, Kubernetes: func(string) *kubeclient.Cluster { return &client },
 	}
 }
 

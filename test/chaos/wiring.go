@@ -83,7 +83,7 @@ func readKeys(file string) (keys map[string]string, err error) {
 func (k Kops) environment(r *rendering.Renderer, dial observer.Dial, now func() time.Time) access.Environment {
 	return access.Environment{
 		Now: now, Dial: dial, Renderer: k.withKeyCache(r), MaxBackoff: 20 * time.Second / speed, ProbeInterval: election, ProbeTimeout: time.Second,
-		Kubernetes: func(string) *kubeclient.Cluster { return nil },
+		Channel: kopsnode.FetchChannel, Kubernetes: func(string) *kubeclient.Cluster { return nil },
 	}
 }
 

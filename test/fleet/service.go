@@ -203,6 +203,9 @@ func (f *Fleet) Start(configure func(*sync.Config)) *Service {
 	return s
 }
 
+// fetchEmptyChannel returns a channel that recommends nothing, so that no cluster of a fleet is due.
+func fetchEmptyChannel(context.Context, string) (string, error) { return "spec: {}", nil }
+
 // newServiceConfig returns the configuration of quorate run --keys-from-state. The caller sets how to connect to AWS and the
 // clusters.
 func newServiceConfig(template *Template, repository, stateDir string, emit func(Event)) sync.Config {
@@ -217,7 +220,7 @@ func newServiceConfig(template *Template, repository, stateDir string, emit func
 		StateDir:   stateDir,
 		// Fleet measurements exclude health probes. A test that needs the probes sets this to zero.
 		HealthInterval: 10_000 * time.Hour,
-		Access:         access.Config{UseKeys: true, Environment: access.Environment{Renderer: renderer}},
+		Access:         access.Config{UseKeys: true, Environment: access.Environment{Renderer: renderer, Channel: fetchEmptyChannel}},
 		Log:            slog.New(slog.NewTextHandler(logWriter(emitNow), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Listeners: sync.Listeners{
 			OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {

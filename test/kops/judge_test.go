@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -122,7 +123,7 @@ func importCluster(t testing.TB, w *kopstest.World, name string) desired.Cluster
 
 // newEnvironment returns an environment for instances that run no software.
 func newEnvironment(kops bootfiles.TopologyBuilder) access.Environment {
-	return access.Environment{Kops: kops, Etcd: unknownEtcd{}}
+	return access.Environment{Kops: kops, Etcd: unknownEtcd{}, Channel: kopsnode.FetchChannel}
 }
 
 // planCluster does what quorate plan does.

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -421,7 +422,7 @@ func (s stage) buildCluster(t *testing.T, confirmation string) desired.Cluster {
 // newOperator returns a function that does one reconcile of quorate apply.
 func (s stage) newOperator(t *testing.T, w *kopstest.World, confirmation string) func() reconcile.Result {
 	cluster := s.buildCluster(t, confirmation)
-	env := access.Environment{Kops: newTopologyBuilder(t, w), Etcd: healthyEtcd{}}
+	env := access.Environment{Kops: newTopologyBuilder(t, w), Etcd: healthyEtcd{}, Channel: kopsnode.FetchChannel}
 	service := must(sync.New(sync.Config{Access: access.Config{Environment: env}, Log: slog.New(slog.DiscardHandler)})).of(t)
 	return func() reconcile.Result {
 		session := must(service.OpenSession(t.Context(), cluster)).of(t)

@@ -26,6 +26,9 @@ func withRendering(c desired.Cluster, result rendering.Result, zone string) (des
 		return desired.Cluster{}, err
 	}
 
+	c.RenderedBy, c.DeprecatedBefore = result.KopsVersion, result.DeprecatedBefore
+	c.Authorities = result.Authorities
+
 	groups := map[string]rendering.Group{}
 	for _, group := range result.Groups {
 		groups[group.Template] = group

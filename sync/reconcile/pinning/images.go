@@ -161,47 +161,6 @@ func (images Images) DescribeDeregistered() []condition.Condition {
 	return all
 }
 
-// DescribeNewer returns a condition for each newer AMI that an image name resolves to, but that its groups do not use yet. The updates
-// that wait under quorate.dev/follow-image come first. wait is why all of those do, or zero.
-func (images Images) DescribeNewer(wait condition.Condition) []condition.Condition {
-	waiting := groupsByAMI{}
-	outdated := groupsByAMI{}
-	reasons := map[string]condition.Condition{}
-	behind := map[string]string{}
-	for _, image := range images {
-		if !image.Outdated() {
-			continue
-		}
-
-		why := condition.First(image.Promotion.Withheld, wait)
-		if image.Follow && why.IsSet() && image.Promotion.Behind == "" {
-			waiting.add(image.Latest, image.InstanceGroup)
-			reasons[image.Latest] = why
-		} else {
-			outdated.add(image.Latest, image.InstanceGroup)
-			behind[image.Latest] = cmp.Or(behind[image.Latest], image.Promotion.Behind)
-		}
-	}
-
-	var all []condition.Condition
-	for _, ami := range waiting.sortedAMIs() {
-		waits := condition.Of(condition.ImageUpdateWaits, "ami", ami, "groups", waiting.describe(ami), "why", reasons[ami])
-		if why := reasons[ami]; why.Is(condition.ImageUnavailable, condition.ImageNotRun) {
-			waits = waits.WithActor(why.Who) // no other condition tells that user
-			waits.JudgedRemedy = why.Remedy()
-		}
-		all = append(all, waits)
-	}
-	for _, ami := range outdated.sortedAMIs() {
-		newer := condition.Of(condition.ImageOutdated, "ami", ami, "groups", outdated.describe(ami))
-		if cluster := behind[ami]; cluster != "" {
-			newer = condition.Of(condition.ImageNotPromoted, "ami", ami, "groups", outdated.describe(ami), "cluster", cluster)
-		}
-		all = append(all, newer)
-	}
-	return all
-}
-
 // groupsByAMI collects the names of instance groups, so that each AMI is reported once.
 type groupsByAMI map[string][]string
 

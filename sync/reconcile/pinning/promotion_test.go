@@ -45,17 +45,18 @@ func TestAGroupTakesTheAMIOfTheEarlierEnvironment(t *testing.T) {
 		// staging is nil if it uses another image.
 		staging *rules.Image
 
-		want, note, lookup string
-		wait, notice       condition.MessageID
+		want, note, lookup   string
+		wait                 condition.MessageID
+		isBehind, isWithheld bool
 	}{
-		"a refresh":       {request: refresh, staging: tested("ami-2"), want: "ami-2", note: "ami-2 (noble-2), which staging has tested", notice: condition.ImageNotPromoted},
-		"a new cluster":   {isNew: true, staging: tested("ami-2"), want: "ami-2", note: "which staging has tested", notice: condition.ImageNotPromoted},
-		"kops's default":  {request: request{Default: true}, isNew: true, staging: tested("ami-2"), want: "ami-2", note: "staging has tested", notice: condition.ImageNotPromoted},
-		"a new name":      {request: request{Name: "ubuntu/noble-*"}, staging: tested("ami-2"), want: "ami-2", note: "staging has tested", notice: condition.ImageNotPromoted},
+		"a refresh":       {request: refresh, staging: tested("ami-2"), want: "ami-2", note: "ami-2 (noble-2), which staging has tested", isBehind: true},
+		"a new cluster":   {isNew: true, staging: tested("ami-2"), want: "ami-2", note: "which staging has tested", isBehind: true},
+		"kops's default":  {request: request{Default: true}, isNew: true, staging: tested("ami-2"), want: "ami-2", note: "staging has tested", isBehind: true},
+		"a new name":      {request: request{Name: "ubuntu/noble-*"}, staging: tested("ami-2"), want: "ami-2", note: "staging has tested", isBehind: true},
 		"an exact name":   {request: request{Name: exact}, staging: undecided, want: "ami-3", note: "once staging has tested it"},
 		"no earlier user": {request: refresh, want: "ami-3", note: "no earlier cluster uses this image"},
-		"another region":  {request: refresh, staging: abroad, want: "ami-2", note: "as ami-irish in eu-west-1", notice: condition.ImageNotPromoted},
-		"a soak":          {request: refresh, staging: soaking, want: "ami-2", note: "once staging has tested it", wait: condition.ImageSoaks, notice: condition.ImageNotPromoted},
+		"another region":  {request: refresh, staging: abroad, want: "ami-2", note: "as ami-irish in eu-west-1", isBehind: true},
+		"a soak":          {request: refresh, staging: soaking, want: "ami-2", note: "once staging has tested it", wait: condition.ImageSoaks, isBehind: true},
 		"staging has yet to choose": {
 			request: refresh, staging: undecided, want: "ami-3", note: "not known yet", wait: condition.ImageUntested,
 		},
@@ -65,18 +66,18 @@ func TestAGroupTakesTheAMIOfTheEarlierEnvironment(t *testing.T) {
 		"only another owner has the name": {
 			request: refresh, staging: &foreign, want: "ami-3", note: "not available here", lookup: "5678/noble-2", wait: condition.ImageUnavailable,
 		},
-		"a refresh before staging's": {request: refresh, staging: tested("ami-1"), want: "ami-1", note: "ami-3, must be tested there first", notice: condition.ImageNotPromoted},
-		"no commit":                  {staging: tested("ami-2"), want: "ami-1", note: "set quorate.dev/refresh-image", notice: condition.ImageOutdated},
-		"no commit in staging":       {staging: tested("ami-1"), want: "ami-1", note: "which staging must test first", notice: condition.ImageNotPromoted},
+		"a refresh before staging's": {request: refresh, staging: tested("ami-1"), want: "ami-1", note: "ami-3, must be tested there first", isBehind: true},
+		"no commit":                  {staging: tested("ami-2"), want: "ami-1", note: "set quorate.dev/refresh-image"},
+		"no commit in staging":       {staging: tested("ami-1"), want: "ami-1", note: "which staging must test first", isBehind: true},
 
-		"it follows":                   {request: follow, staging: tested("ami-2"), want: "ami-2", note: "asks for a newer image: it gets ami-2", notice: condition.ImageNotPromoted},
-		"it follows to another region": {request: follow, staging: abroad, want: "ami-2", note: "in eu-west-1", notice: condition.ImageNotPromoted},
+		"it follows":                   {request: follow, staging: tested("ami-2"), want: "ami-2", note: "asks for a newer image: it gets ami-2", isBehind: true},
+		"it follows to another region": {request: follow, staging: abroad, want: "ami-2", note: "in eu-west-1", isBehind: true},
 		"it follows alone":             {request: follow, want: "ami-3", note: "no earlier cluster uses this image"},
-		"it follows after the soak":    {request: follow, staging: soaking, want: "ami-1", note: "prod gets a new image at", notice: condition.ImageUpdateWaits},
-		"it follows an unknown AMI":    {request: follow, staging: undecided, want: "ami-1", note: "has yet to test", notice: condition.ImageUpdateWaits},
-		"it follows, and staging lags": {request: follow, staging: tested("ami-0"), want: "ami-1", note: "staging must test first", notice: condition.ImageNotPromoted},
+		"it follows after the soak":    {request: follow, staging: soaking, want: "ami-1", note: "prod gets a new image at", isWithheld: true},
+		"it follows an unknown AMI":    {request: follow, staging: undecided, want: "ami-1", note: "has yet to test", isWithheld: true},
+		"it follows, and staging lags": {request: follow, staging: tested("ami-0"), want: "ami-1", note: "staging must test first", isBehind: true},
 		"it follows an unshared AMI": {
-			request: follow, staging: unshared, want: "ami-1", note: "not available to this account", lookup: "ami-private", notice: condition.ImageUpdateWaits,
+			request: follow, staging: unshared, want: "ami-1", note: "not available to this account", lookup: "ami-private", isWithheld: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -126,8 +127,11 @@ func TestAGroupTakesTheAMIOfTheEarlierEnvironment(t *testing.T) {
 			if got := images.ListUnobservedTested(); !slices.Equal(got, strings.Fields(c.lookup)) {
 				t.Errorf("it searches for %q, want %q", got, c.lookup)
 			}
-			if got := condition.First(images.DescribeNewer(condition.Condition{})...).MessageID; got != c.notice {
-				t.Errorf("notice = %q, want %q", got, c.notice)
+			if got := images[0].Promotion.Behind != ""; got != c.isBehind {
+				t.Errorf("staging must test a newer image first: %t, want %t", got, c.isBehind)
+			}
+			if got := images[0].Promotion.Withheld.IsSet(); got != c.isWithheld {
+				t.Errorf("a newer image is withheld: %t, want %t", got, c.isWithheld)
 			}
 		})
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // Planned is a plan, with the desired and the observed state that it was computed from.
@@ -86,6 +87,8 @@ type Planned struct {
 	surgeRoom   map[topology.Ref]int              // see [input.Target.SurgeRoom]
 	endedHalts  map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
 	untagged    groupstatus.ByGroup               // the halts that no tag shows, because the record or the group is lost
+
+	upkeep upkeep.Facts // see [Planned.UpkeepFacts]
 
 	replacesDeadNode bool // a control-plane node is replaced now, although the quorum gate is closed
 }

@@ -58,6 +58,8 @@ type Planner struct {
 	OpenUpgradeAPI func(context.Context) (UpgradeAPI, error)
 	// Channel fetches the kops channel, which recommends the patch versions for an upgrade over several minor versions.
 	Channel channel.Fetch
+	// Channels reads the same channel without delaying the plan, to say what is due. If it is nil, the channel recommends nothing.
+	Channels *channel.Watcher
 
 	// Identity prevents a cluster from being mistaken for another one, or from being created twice.
 	Identity *identity.Checker
@@ -89,6 +91,9 @@ type Options struct {
 	Checks *Checks
 	// ImageWait, if set, is why automatic image updates under quorate.dev/follow-image must wait.
 	ImageWait condition.Condition
+
+	// distrustsChannel is set if spec.channel comes from a pull request.
+	distrustsChannel bool
 }
 
 // Plan observes AWS and computes a plan. It makes only read calls and dry runs. If kops rejects the manifests, it returns a plan
@@ -114,6 +119,7 @@ func (p Planner) draftPlan(ctx context.Context, given desired.Cluster, opts Opti
 	startedAt := p.Now()
 	awaitPrefetch := p.startPrefetch(ctx, given)
 	defer awaitPrefetch()
+	latestChannel := p.startChannel(ctx, given, opts)
 
 	// What to observe is known only once kops has rendered the manifests.
 	cluster, err := p.renderSketch(ctx, given)
@@ -160,7 +166,9 @@ func (p Planner) draftPlan(ctx context.Context, given desired.Cluster, opts Opti
 		return planned, err
 	}
 
-	return planned, p.finishPlan(ctx, planned)
+	err = p.finishPlan(ctx, planned)
+	planned.collectUpkeep(latestChannel())
+	return planned, err
 }
 
 // checkRestoreAndIdentity finds out whether a restore of etcd is requested or running, and checks the cluster's identity: its

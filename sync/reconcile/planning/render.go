@@ -158,7 +158,7 @@ func listWarnings(planned Planned, problems []desired.Problem) []string {
 		warnings = append(warnings, formatWarning(problem))
 	}
 
-	warnings = slices.Concat(warnings, planned.Cluster.Warnings, planned.Plan.Warnings, planned.Warnings)
+	warnings = slices.Concat(warnings, planned.Cluster.Warnings, planned.Plan.Warnings, planned.Warnings, planned.Upkeep().Warnings())
 	if unused := planned.UnusedConfirmations(); unused.IsSet() {
 		warnings = append(warnings, unused.String())
 	}

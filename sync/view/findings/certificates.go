@@ -7,96 +7,77 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
-const day = 24 * time.Hour
+// EarliestExpiries returns [upkeep.Report.Expiries], or an earlier time for the API servers if one presents such a certificate.
+func (certificates Certificates) EarliestExpiries(report upkeep.Report) map[string]time.Time {
+	const apiServer = "api-server"
 
-// An expiryRule says how long before its expiry a certificate becomes a warning, and then a failure, and how to renew it.
-type expiryRule struct {
-	warnWithin, failWithin time.Duration
-	action                 string
-}
-
-// A node gets its certificates when it boots, so a rollout renews them. A CA needs more notice: it is rotated by hand, in steps that
-// take days.
-var (
-	nodeExpiry = expiryRule{
-		warnWithin: health.CertificateNotice,
-		failWithin: 7 * day,
-		action:     "replace the group's nodes: set quorate.dev/roll-at to the current time",
-	}
-	authorityExpiry = expiryRule{
-		warnWithin: 180 * day,
-		failWithin: 30 * day,
-		action: "rotate it: quorate rotate add --keyset kubernetes-ca, then promote, then distrust; " +
-			"after each, wait until Quorate has replaced the instances",
-	}
-)
-
-// EarliestExpiries returns the earliest expiry time for each kind of certificate: "api-server", "kubelet" and "authority". A kind
-// is missing if nothing is known of its certificates.
-func (certificates Certificates) EarliestExpiries(instances []topology.Instance) map[string]time.Time {
-	expiries := map[string]time.Time{}
-	recordEarliest := func(kind string, expiry time.Time) {
-		if earliest, ok := expiries[kind]; !ok || expiry.Before(earliest) {
-			expiries[kind] = expiry
-		}
-	}
-
-	for _, instance := range listOldestNodes(instances) {
-		kind := "kubelet"
-		if instance.Role.ServesAPI() {
-			kind = "api-server"
-		}
-		recordEarliest(kind, health.EstimateExpiry(instance.Launched))
-	}
-
+	expiries := report.Expiries()
 	for _, serving := range certificates.ServingCertificates {
-		if serving.Certificate.Known() {
-			recordEarliest("api-server", serving.Certificate.Value.NotAfter)
+		earliest, found := expiries[apiServer]
+		if serving.Certificate.Known() && (!found || serving.Certificate.Value.NotAfter.Before(earliest)) {
+			expiries[apiServer] = serving.Certificate.Value.NotAfter
 		}
-	}
-	for _, certificate := range certificates.CACertificates.Value {
-		recordEarliest("authority", certificate.NotAfter)
 	}
 	return expiries
 }
 
-func listOldestNodes(instances []topology.Instance) []topology.Instance {
-	return health.Cluster{Instances: instances}.ListOldestNodes()
+// mainKeyset is the CA that signs the certificates of the API servers.
+const mainKeyset = "kubernetes-ca"
+
+// assessCertificates returns what the status says of the certificates. A cluster without a plan still has its main CA judged,
+// because this check reads that itself.
+func (f Facts) assessCertificates() upkeep.Report {
+	facts := f.Upkeep
+	facts.Now, facts.Instances = f.At, f.Instances
+	if len(facts.Authorities) == 0 {
+		facts.Authorities = map[string][]time.Time{}
+		for _, authority := range f.CACertificates.Value {
+			facts.Authorities[mainKeyset] = append(facts.Authorities[mainKeyset], authority.NotAfter)
+		}
+	}
+	return upkeep.Assess(facts).Of(upkeep.NodeCertificates, upkeep.Authority)
 }
 
-// checkCertificates checks when the certificates of the nodes and of their CA expire, and that the CA signed those of the API
+func severityOf(state upkeep.State) Severity {
+	if state == upkeep.Required {
+		return Failure
+	}
+	return Warning
+}
+
+// checkCertificates checks when the certificates of the nodes and of their CAs expire, and that a CA signed those of the API
 // servers.
 func checkCertificates(f Facts) (found []Finding) {
-	isTooOld := map[topology.Ref]bool{}
-	for _, instance := range listOldestNodes(f.Instances) {
-		warning := health.CheckCertificates(instance, f.At)
-		if !warning.IsSet() {
-			continue
-		}
+	report := f.assessCertificates()
 
-		severity := Warning
-		if health.EstimateExpiry(instance.Launched).Sub(f.At) < nodeExpiry.failWithin {
-			severity = Failure
+	isTooOld := map[string]bool{}
+	for _, item := range report.Due() {
+		subject := item.Why.About
+		if item.Kind == upkeep.NodeCertificates {
+			subject = fmt.Sprint(item.Why.Args["group"])
+			isTooOld[subject] = true
 		}
-		found = append(found, conditionFinding(severity, instance.Owner().Name, warning))
-		isTooOld[instance.Owner()] = true
+		found = append(found, conditionFinding(severityOf(item.State), subject, item.Why))
 	}
 
 	// A node that must be replaced for its age needs no second finding, least of all one that asks for access to it.
 	for _, serving := range f.ServingCertificates {
-		if !isTooOld[serving.Group] {
+		if !isTooOld[serving.Group.Name] {
 			found = append(found, checkServingExpiry(f, serving)...)
 		}
 		found = append(found, checkSigner(f, serving)...)
 	}
-	found = append(found, checkAuthorities(f)...)
+	if !f.CACertificates.Known() {
+		found = append(found, unknownFinding(mainKeyset,
+			"the CA certificates cannot be read: "+f.CACertificates.Unknown,
+			"fix that error, or skip this check with --without certificates"))
+	}
 
-	expiries := slices.Collect(maps.Values(f.EarliestExpiries(f.Instances)))
+	expiries := slices.Collect(maps.Values(f.EarliestExpiries(report)))
 	if len(found) > 0 || len(expiries) == 0 {
 		return found
 	}
@@ -117,7 +98,18 @@ func checkServingExpiry(f Facts, serving ServingCertificate) []Finding {
 				serving.Instance+" reachable from here (--proxy), or skip this check with --without certificates")}
 	}
 
-	return nodeExpiry.check(group, "the API server's certificate", serving.Certificate.Value.NotAfter.Sub(f.At))
+	expires := serving.Certificate.Value.NotAfter
+	state := upkeep.NodeNotice.Judge(expires, f.At)
+	if !state.IsDue() {
+		return nil
+	}
+
+	message := "the API server's certificate expires in " + printable.Age(expires.Sub(f.At))
+	if !expires.After(f.At) {
+		message = "the API server's certificate expired " + printable.Age(f.At.Sub(expires)) + " ago"
+	}
+	const action = "replace the group's nodes: set quorate.dev/roll-at to the current time"
+	return []Finding{{Severity: severityOf(state), Subject: group, Message: message, Action: action}}
 }
 
 func checkSigner(f Facts, serving ServingCertificate) []Finding {
@@ -130,34 +122,6 @@ func checkSigner(f Facts, serving ServingCertificate) []Finding {
 	return []Finding{failureFinding(serving.Group.Name,
 		"the API server presents a certificate that no CA in the state store signed",
 		"find out who installed it; its issuer is "+certificate.Issuer.String())}
-}
-
-func checkAuthorities(f Facts) (found []Finding) {
-	const keyset = "kubernetes-ca"
-	if !f.CACertificates.Known() {
-		return []Finding{unknownFinding(keyset,
-			"the CA certificates cannot be read: "+f.CACertificates.Unknown,
-			"fix that error, or skip this check with --without certificates")}
-	}
-
-	for _, authority := range f.CACertificates.Value {
-		what := "the CA certificate " + authority.SerialNumber.String()
-		found = append(found, authorityExpiry.check(keyset, what, authority.NotAfter.Sub(f.At))...)
-	}
-	return found
-}
-
-// check returns the finding for a certificate that expires after the remaining time, or nothing if that is far enough away.
-func (r expiryRule) check(subject, what string, remaining time.Duration) []Finding {
-	switch {
-	case remaining <= 0:
-		return []Finding{failureFinding(subject, what+" expired "+printable.Age(-remaining)+" ago", r.action)}
-	case remaining < r.failWithin:
-		return []Finding{failureFinding(subject, what+" expires in "+printable.Age(remaining), r.action)}
-	case remaining < r.warnWithin:
-		return []Finding{warningFinding(subject, what+" expires in "+printable.Age(remaining), r.action)}
-	}
-	return nil
 }
 
 // isSignedBy reports whether one of the CAs signed the certificate. It ignores validity periods, because expiry is reported

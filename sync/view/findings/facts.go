@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // A Fact is a value, or the reason why it is unknown.
@@ -39,6 +40,8 @@ type Facts struct {
 	Drains  []actual.Drain
 
 	Plan diff.Plan
+	// Upkeep is what says which certificates are due.
+	Upkeep upkeep.Facts
 	// PlanWarnings are what keeps the manifests from being applied, apart from a pause and forbidden changes.
 	PlanWarnings []condition.Condition
 

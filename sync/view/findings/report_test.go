@@ -29,6 +29,8 @@ import (
 
 var testTime = time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 
+const day = 24 * time.Hour
+
 // The CA certificate, and the certificate that the API servers present in these tests.
 var caCert, servingCert = newCertificates(testTime.AddDate(9, 0, 0), testTime.AddDate(1, 0, 0))
 
@@ -254,7 +256,7 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		"a certificate has ended": {func(f *Facts) {
 			f.ServingCertificates[1].Certificate.Value = servingCertExpiringAt(testTime.AddDate(0, 0, -2))
 		}, "failure certificates master-b: the API server's certificate expired 2 days ago"},
-		"an authority ends":        {func(f *Facts) { f.At = caCert.NotAfter.AddDate(0, 0, -100); f.ServingCertificates = nil }, "warning certificates kubernetes-ca: the CA certificate 7 expires in 100 days"},
+		"an authority ends":        {func(f *Facts) { f.At = caCert.NotAfter.AddDate(0, 0, -100); f.ServingCertificates = nil }, "warning certificates kubernetes-ca: the CA certificate of kubernetes-ca is valid until " + caCert.NotAfter.Format(time.DateOnly)},
 		"the authority is unknown": {func(f *Facts) { f.CACertificates = Fact[[]*x509.Certificate]{Unknown: "AWS denied s3:GetObject"} }, "unknown certificates kubernetes-ca: the CA certificates cannot be read: AWS denied s3:GetObject"},
 		"somebody else signed": {func(f *Facts) {
 			_, f.ServingCertificates[1].Certificate.Value = newCertificates(testTime.AddDate(9, 0, 0), testTime.AddDate(1, 0, 0))
@@ -307,7 +309,7 @@ func TestAnOldAPIServerThatIsSilentIsJudgedByItsAge(t *testing.T) {
 	if d := cmp.Diff(want, problemLines(RunChecks(f))); d != "" {
 		t.Errorf("findings (-want +got):\n%s", d)
 	}
-	if got, want := f.EarliestExpiries(f.Instances)["api-server"], f.At.Add(-35*day); !got.Equal(want) {
+	if got, want := f.EarliestExpiries(f.assessCertificates())["api-server"], f.At.Add(-35*day); !got.Equal(want) {
 		t.Errorf("the metric has the expiry %s, want %s", got, want)
 	}
 }

@@ -50,6 +50,7 @@ type Metrics struct {
 
 	drift   *prometheus.GaugeVec
 	images  *prometheus.GaugeVec
+	upkeep  *prometheus.GaugeVec
 	stopped *prometheus.GaugeVec
 
 	notifications   *prometheus.CounterVec
@@ -155,6 +156,10 @@ func New(version string) *Metrics {
 		"Number of instance groups, by the state of their AMI: "+
 			"outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.",
 		"cluster", "state")
+	m.upkeep = m.newGauge("upkeep_items",
+		"Number of versions, groups or keysets of a kind (kubernetes, kops, image, authority or node-certificates), by state: "+
+			"required, deprecated, due, unknown, current or unchecked.",
+		"cluster", "kind", "state")
 	m.stopped = m.newGauge("stopped",
 		"1 if the cluster was stopped on purpose through its manifests.",
 		"cluster")

@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/upkeep"
 	"github.com/quorate/quorate/test/framework/doctest"
 )
 
@@ -61,6 +62,7 @@ func populatedMetrics(t *testing.T) *Metrics {
 	m.SetBackupTime(ha, "main", noon, 2*time.Hour)
 	m.SetBackupVerification(ha, "verified")
 	m.SetCertificateExpiry(ha, "authority", noon)
+	m.setUpkeep(ha, upkeep.Report{{Kind: upkeep.Image, State: upkeep.Due, Subjects: []string{"a", "b"}}})
 	return m
 }
 

@@ -48,7 +48,9 @@ func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.
 		m.stopped.WithLabelValues(cluster).Set(boolToFloat(reconcile.Stopped))
 	}
 
-	// A reconcile without a plan knows nothing of drift and images, so their last values stay.
+	m.setExpiries(cluster, s.Upkeep)
+
+	// A reconcile without a plan knows nothing of drift, images and versions, so their last values stay.
 	if reconcile.Outcome == status.OutcomeLocked || reconcile.Outcome == status.OutcomeError {
 		return
 	}
@@ -70,6 +72,7 @@ func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.
 	}
 	m.images.WithLabelValues(cluster, "outdated").Set(float64(reconcile.Images.Outdated))
 	m.images.WithLabelValues(cluster, "deregistered").Set(float64(reconcile.Images.Deregistered))
+	m.setUpkeep(cluster, s.Upkeep)
 }
 
 func toLabelValue(words string) string { return strings.ReplaceAll(words, " ", "-") }

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // Kind is why a notification is sent: a cluster has a new problem or has recovered, or a rollout has started or finished.
@@ -70,6 +71,8 @@ type savedState struct {
 	Environments map[string]string `json:"environments"`
 	// Unrecorded has the events that wait for the journal, oldest first.
 	Unrecorded []status.Occurrence `json:"unrecorded,omitempty"`
+	// Announced has, for each cluster, the versions and images that were notified as due.
+	Announced map[string]upkeep.Announced `json:"announced,omitempty"`
 }
 
 // loadState reads the state that an earlier process saved.
@@ -79,6 +82,7 @@ func loadState(doc *state.Document) savedState {
 		Outbox:       map[string][]queuedNotice{},
 		Problems:     map[string][]Notice{},
 		Environments: map[string]string{},
+		Announced:    map[string]upkeep.Announced{},
 	}
 
 	var stored savedState
@@ -88,6 +92,7 @@ func loadState(doc *state.Document) savedState {
 	maps.Copy(saved.Problems, stored.Problems)
 	maps.Copy(saved.Environments, stored.Environments)
 	saved.Unrecorded = stored.Unrecorded
+	maps.Copy(saved.Announced, stored.Announced)
 	return saved
 }
 

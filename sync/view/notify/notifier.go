@@ -274,6 +274,7 @@ func (n *Notifier) Forget(cluster string) {
 	delete(n.saved.Clusters, cluster)
 	delete(n.saved.Problems, cluster)
 	delete(n.saved.Environments, cluster)
+	delete(n.saved.Announced, cluster)
 	n.saveState()
 }
 

@@ -141,7 +141,7 @@ var (
 		status.EventDown, status.EventDegraded, status.EventUnknown, status.EventBlocked, status.EventFailed, status.EventHalted,
 		status.EventWarning, Audit,
 	}
-	otherKinds = []Kind{Started, Finished, Corrected}
+	otherKinds = []Kind{Started, Finished, Corrected, Due}
 )
 
 // parseSelector parses the words after a receiver's URL, such as kinds=down,halted, and returns all of their problems. These quote

@@ -43,6 +43,7 @@ func WriteCluster(w io.Writer, s status.Status, now time.Time, paint Painter) er
 	d.writeField("etcd", describeQuorum(s.Health))
 	d.writeStates()
 	d.writeField("Outlook", s.Outlook.Describe(now))
+	d.writeUpkeep()
 	d.writeGroups()
 
 	if omitted > 0 {

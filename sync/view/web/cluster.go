@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/upkeep"
 )
 
 // A Cluster is a cluster's status together with the other data that the UI and the API show for it. Most of its methods are
@@ -64,6 +65,9 @@ func (c Cluster) Text() string {
 	}
 	return text + "."
 }
+
+// DescribeUpkeep returns the versions or the days left of one of the cluster's items.
+func (c Cluster) DescribeUpkeep(item upkeep.Item) string { return item.Describe(time.Now()) }
 
 // OtherProblems returns the conditions of health and sync that are not among the headlines.
 func (c Cluster) OtherProblems() []status.Explanation {

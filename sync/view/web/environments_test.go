@@ -57,6 +57,7 @@ func boardWithEnvironments(t *testing.T) *Board {
 		Sync:       status.Waiting,
 		Conditions: []condition.Condition{parsed.DecideOnTime(waitingCluster, time.Now()).Reason},
 		Outlook:    status.Outlook{Outlook: parsed.Forecast(request)},
+		Upkeep:     someUpkeep(),
 	}
 	b.SetStatus(waiting, headCommit, Commit{Hash: strings.Repeat("c", 40), Subject: "Use larger workers", Author: "Grace"})
 	return b

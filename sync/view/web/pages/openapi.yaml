@@ -192,6 +192,22 @@ components:
             earliest: {type: string, format: date-time, description: "It does not start before then. The time may have passed"}
             zone: {type: string, description: "The time zone of earliest, which is the environment's", example: CET}
             exempt: {type: string, enum: [revert, restore], description: "The part that waits for no window, freeze or earlier environment"}
+        upkeep:
+          type: array
+          description: Which versions, images and certificates are due
+          items:
+            type: object
+            additionalProperties: false
+            required: [kind, state]
+            properties:
+              kind: {type: string, enum: [kubernetes, kops, image, authority, node-certificates]}
+              state: {type: string, enum: [required, deprecated, due, unknown, current, unchecked]}
+              subjects: {type: array, items: {type: string}, description: Instance groups or keysets}
+              current: {type: string, description: "The version, image name or AMI that the manifests ask for"}
+              target: {type: string, description: The one to move to next}
+              expires: {type: string, format: date-time, description: When the first certificate expires}
+              requested: {type: boolean, description: "It is due, and needs no further commit"}
+              why: {$ref: "#/components/schemas/Condition"}
         environment: {type: string, description: Its environment in quorate.yaml}
         pause:
           type: object
