@@ -32,7 +32,7 @@ contains the value is edited. Nothing is downgraded, and custom images are left
 alone. A version of Kubernetes that kops deprecates gets its last patch release,
 and after that the next minor version.
 
-It only edits files: commit the edits to apply them. It reads AWS as quorate plan
+It only edits files: commit the edits to apply them. It reads AWS as a plan
 does. Without access, it still updates Kubernetes and dated Ubuntu images.
 Exits %d if an edit cannot be made.`, exitFailure),
 		RunE: func(cmd *cobra.Command, _ []string) error { return opts.run(cmd.Context(), cmd) },
