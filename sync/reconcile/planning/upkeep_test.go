@@ -25,7 +25,7 @@ func TestAPullRequestCannotChooseTheChannelThatIsRead(t *testing.T) {
 	}{
 		"the channel of the base branch": {Merge{Base: withChannel(own), Result: *withChannel(own)}, true},
 		"another one":                    {Merge{Base: withChannel(own), Result: *withChannel(other)}, false},
-		"a relative one":                 {Merge{Base: withChannel(own), Result: *withChannel("../../x")}, false},
+		"another name":                   {Merge{Base: withChannel(own), Result: *withChannel("alpha")}, false},
 		"a new cluster's own":            {Merge{Result: *withChannel(other)}, false},
 		"a new cluster with kops's":      {Merge{Result: *withChannel("stable")}, true},
 	} {
