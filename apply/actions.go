@@ -130,6 +130,8 @@ func (e *executor) changeResource(ctx context.Context, a action.Action) error {
 		return resources.Takeovers.Finish(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
 	case action.PutObject:
 		return wrap(resources.PutObject(ctx, a.Store, a.Path, a.Content), "write %s/%s", a.Store, a.Path)
+	case action.RotateKeys:
+		return e.cfg.RotateKeys(ctx, a.Write)
 	case action.TagInstance:
 		return wrap(resources.Groups.TagInstance(ctx, a.Instance, a.Key, a.Value), "tag %s with %s", a.Instance, a.Key)
 	case action.UntagInstance:

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/keysample"
+	"github.com/quorate/quorate/internal/kopskeyset"
 )
 
 // Etcd probes etcd members and transfers leadership. [etcdclient.Prober] implements it. An implementation that is also a
@@ -56,6 +57,8 @@ type Config struct {
 	Kubernetes Kubernetes
 	// Keys generates the contents of the secrets in the state store. Without it, no secret can be created.
 	Keys resource.Keys
+	// RotateKeys writes one step of a key rotation. It is required for a plan that has one.
+	RotateKeys func(context.Context, kopskeyset.Write) error
 	// Now returns the current time. If nil, AWS's clock is used.
 	Now func() time.Time
 	// CheckPause reads the state store, and is called immediately before each new disruption, from several goroutines.

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/apply/rotation"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 )
@@ -109,6 +110,8 @@ func (p *planRun) applyStep(ctx context.Context, step order.Step, turn rollout.T
 		return p.execute(ctx, "rollout", action.Wait(turn.Wait), out)
 	case change.Stops() && p.stopGroup != nil:
 		return p.stopGroup(ctx, change, out)
+	case change.RotatesKeys():
+		return p.execute(ctx, "rotation", rotation.Carry(change.Keysets, len(p.in.Steps) > 1), out)
 	case change.Member != nil:
 		return p.replaceMembers(ctx, *change.Member, out)
 	case rollout.MayAffectEtcd(p.in.Cluster, change):

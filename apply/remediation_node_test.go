@@ -189,6 +189,8 @@ func TestNodeNextAction(t *testing.T) {
 		{"but not on one word", failingNode(16*time.Minute, rolledFrom6, onlyEtcdFails), action.VerbWait, "i-new", "One failed check is not enough to replace it", condition.Operator},
 		{"a retry replaces the instance that has failed", failingNode(time.Hour, rolledFrom6, func(m *input.ControlPlaneGroup) { m.BootCanary.RetriedAt = now }),
 			action.VerbTerminate, "i-new", "it is terminated", condition.Service},
+		{"also if only one check fails", failingNode(time.Hour, rolledFrom6, onlyEtcdFails, func(m *input.ControlPlaneGroup) { m.BootCanary.RetriedAt = now }),
+			action.VerbTerminate, "i-new", "failed before the retry", condition.Service},
 		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "b did not recover", condition.Service},
 		{"also if AWS lists only the latest failures", failingNode(0, rolledFrom6, launchFails(time.Minute, noCapacityMessage), func(m *input.ControlPlaneGroup) { m.Launch.MayBeOlder = true }),
 			action.VerbHalt, "", "b did not recover", condition.Service},

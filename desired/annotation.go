@@ -154,6 +154,11 @@ var (
 				"([restoring](../how-to/restore-etcd.md))",
 			actsOnAWS: true,
 		},
+		rotateKeys: {
+			validate:    validateRotation,
+			valueDoc:    "any new word, optionally with keysets: `\"2027-01\"`, `\"2027-01:kubernetes-ca,service-account\"`",
+			description: "Rotates all keysets, or the named ones, once ([rotating keys](../how-to/change-a-cluster.md#rotate-keys))",
+		},
 		allowDowntime: {
 			validate: validateBool,
 			valueDoc: "`true`, `false` (default)",

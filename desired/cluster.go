@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -40,6 +41,8 @@ type Cluster struct {
 	ChangedSecrets []topology.Ref
 	// Authorities has the expiry of each trusted CA certificate, by keyset. It is empty before the store was read.
 	Authorities map[string][]time.Time
+	// Keysets has the public state of the keysets that can be rotated, sorted by name. It is empty before the store was read.
+	Keysets []kopskeyset.State
 
 	// RenderedBy is the version of kops that has rendered Topology. DeprecatedBefore is set if that kops deprecates
 	// KubernetesVersion, and is the oldest version that it does not.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -42,6 +43,8 @@ type Policy struct {
 	// Restoring says that an etcd restore is about to start or in progress. Package reconcile sets it before it plans changes;
 	// manifests never do.
 	Restoring bool
+	// RotateKeys asks for new keys, unless its value is an old one: quorate.dev/rotate-keys.
+	RotateKeys kopskeyset.Request
 	// Confirm has the IDs with which the user confirms risky actions that Quorate has asked about: quorate.dev/confirm, and the
 	// flag --confirm.
 	Confirm []string
@@ -71,6 +74,7 @@ func (m manifest) readPolicy() Policy {
 		KopsVersion:     m.annotationValue(kopsVersion),
 		ReplaceVolumes:  splitList(m.annotationValue(replaceVolume)),
 		Restore:         restore,
+		RotateKeys:      parseRotation(m.annotationValue(rotateKeys)),
 		Confirm:         splitList(m.annotationValue(confirmAnnotation)),
 		Lifecycles:      overrides,
 		RemoveUnmanaged: splitPatterns(m.annotationValue(removeUnmanaged)),

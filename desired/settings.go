@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -38,6 +39,8 @@ type Settings struct {
 	WaitingRestore string `json:"waitingRestore,omitempty"`
 	// Confirmations tracks the risky actions that users have confirmed by ID, so that each ID works only once.
 	Confirmations confirm.Record `json:"confirmations,omitzero"`
+	// Rotation is the record of the key rotations that commits have asked for.
+	Rotation kopskeyset.Record `json:"rotation,omitzero"`
 	// Stopped is true if all control-plane groups are scaled to zero.
 	Stopped bool `json:"stopped,omitempty"`
 

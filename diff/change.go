@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -79,6 +80,9 @@ type Change struct {
 	Permanent bool `json:"-"`
 	// Member is set if an etcd volume is replaced by an empty one. It names the groups that run the etcd member before and after.
 	Member *MemberReplacement
+
+	// Keysets is set if the change is a step of a key rotation. It then has neither Want nor Have.
+	Keysets kopskeyset.Write `json:"-"`
 
 	// Want is nil for Delete, and Have is nil for Create.
 	Want, Have topology.Resource

@@ -207,15 +207,23 @@ func (p Plan) HasAddonRolls() bool {
 	return len(p.AddonRolls) > 0 && p.Change(addons.ChannelRef).Effect == InPlace
 }
 
-// WithAddonRolls returns the plan with the rollouts that its addon updates will cause. The result is for display and risk
-// assessment only, and is never applied: later plans replace the nodes, once the addon has marked them.
-func (p Plan) WithAddonRolls() Plan {
-	if !p.HasAddonRolls() {
+// HasLaterRolls reports whether [Plan.WithLaterRolls] adds anything.
+func (p Plan) HasLaterRolls() bool { return p.HasAddonRolls() || len(p.KeyRolls) > 0 }
+
+// WithLaterRolls returns the plan with the rollouts that its addon updates and its new keys will cause. The result is for display and
+// risk assessment only, and is never applied: later plans replace the nodes.
+func (p Plan) WithLaterRolls() Plan {
+	if !p.HasLaterRolls() {
 		return p
 	}
 
+	rolls := p.KeyRolls
+	if p.HasAddonRolls() {
+		rolls = slices.Concat(p.AddonRolls, p.KeyRolls)
+	}
+
 	p.Changes = slices.Clone(p.Changes)
-	for _, roll := range p.AddonRolls {
+	for _, roll := range rolls {
 		if p.Change(roll.Ref).Effect != Forbid {
 			p.SetChange(roll)
 		}
@@ -223,6 +231,7 @@ func (p Plan) WithAddonRolls() Plan {
 	p.SortChanges()
 
 	p.AddonRolls = nil
+	p.KeyRolls = nil
 	return p
 }
 

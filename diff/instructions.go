@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -12,6 +13,9 @@ type Instructions struct {
 	// ReplaceVolumes is quorate.dev/replace-volume, and Restore is quorate.dev/restore.
 	ReplaceVolumes []string
 	Restore        string
+	// RotateKeys is quorate.dev/rotate-keys, and RotatedKeysets are those that it is for.
+	RotateKeys     string
+	RotatedKeysets []string
 	// Prune and Lifecycles say which of the resources that the manifests lack, or have otherwise, are left alone.
 	Prune      bool
 	Lifecycles topology.LifecycleOverrides
@@ -31,6 +35,10 @@ func (p *Plan) RecordInstructions(have topology.Topology, before, after Instruct
 	}
 	if after.Restore != "" && after.Restore != before.Restore {
 		p.laterRisks = append(p.laterRisks, RiskRolling, RiskQuorum, RiskDestructive)
+	}
+
+	if after.RotateKeys != before.RotateKeys && have.Len() > 0 {
+		p.Rotation = KeyRotation{Step: kopskeyset.Add, Keysets: after.RotatedKeysets, Begins: true}
 	}
 
 	// Otherwise three free commits would delete a group: one turns pruning off, one removes the group, and one turns it on again.

@@ -57,8 +57,11 @@ type Plan struct {
 	// they are held and an upgrade needs newer ones.
 	Blocked []condition.Condition
 	// AddonRolls are the rolling updates that later plans will have, once this plan's addon updates have marked nodes as needing
-	// an update. Read them through [Plan.WithAddonRolls].
+	// an update. Read them through [Plan.WithLaterRolls].
 	AddonRolls []Change `json:"-"`
+	// Rotation is zero unless the plan has to do with a key rotation. KeyRolls are like AddonRolls, for keysets that are about to change.
+	Rotation KeyRotation `json:"-"`
+	KeyRolls []Change    `json:"-"`
 
 	// Notes are informational messages that require no change now.
 	Notes []Note

@@ -14,9 +14,9 @@ type Input struct {
 	// Want has the desired resources, and Have the actual ones.
 	Want, Have topology.Topology
 	Instances  []topology.Instance
-	// MarkedByAddon maps instance IDs to the reason why an addon update will annotate their nodes with kops.k8s.io/needs-update. It
-	// is set only to predict [Plan.AddonRolls].
-	MarkedByAddon map[string]string
+	// MarkedLater maps instance IDs to the reason why a later plan will replace them. It is set only to predict [Plan.AddonRolls]
+	// and [Plan.KeyRolls].
+	MarkedLater map[string]string
 }
 
 // Policy holds the settings and observations that affect a plan, other than the desired and the actual resources. The zero value

@@ -136,7 +136,7 @@ func (p Plan) IndirectRisk() IndirectRisk {
 
 // risksOfChanges is [Plan.Risks] without the indirect ones.
 func (p Plan) risksOfChanges() map[Risk]int {
-	p = p.WithAddonRolls()
+	p = p.WithLaterRolls()
 	hasControlPlane := p.hasExistingControlPlane()
 
 	counts := map[Risk]int{}
@@ -156,6 +156,9 @@ func (p Plan) risksOfChanges() map[Risk]int {
 		counts[RiskQuorum]++
 		counts[RiskRolling]++
 	}
+	for _, risk := range p.Rotation.listRisks() {
+		counts[risk]++
+	}
 	if len(p.Security) > 0 {
 		counts[RiskSecurity] = len(p.Security)
 	}
@@ -166,7 +169,7 @@ func (p Plan) risksOfChanges() map[Risk]int {
 // AffectsQuorum reports whether the plan stops, replaces, adds or removes etcd members. That is false for a plan that only needs the
 // approvals for [RiskQuorum], such as one that changes a label of the control plane, and for the later steps of an upgrade.
 func (p Plan) AffectsQuorum() bool {
-	p = p.WithAddonRolls()
+	p = p.WithLaterRolls()
 	hasControlPlane := p.hasExistingControlPlane()
 	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.affectsQuorum(hasControlPlane) })
 }

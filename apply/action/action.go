@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -52,6 +53,8 @@ type (
 	FinishTakeover struct{ Step order.Step }
 	// PutObject writes a file below the URL of a store.
 	PutObject struct{ Store, Path, Content string }
+	// RotateKeys writes one step of a key rotation into the keysets.
+	RotateKeys struct{ Write kopskeyset.Write }
 	// TagInstance sets a tag on an instance.
 	TagInstance struct{ Instance, Key, Value string }
 	// UntagInstance removes a tag from an instance.

@@ -59,8 +59,27 @@ func NeedsStatus(c diff.Change) bool { return disruption.NeedsGate(c) || c.Membe
 // refused are omitted, and the order of plan.Changes does not matter. status decides which control-plane instance goes first. If
 // it is empty, the instances are ordered by zone.
 func Steps(plan diff.Plan, status Status) []Step {
+	if i := slices.IndexFunc(plan.Changes, diff.Change.RotatesKeys); i >= 0 {
+		return orderAfterRotation(plan, i, status)
+	}
+
 	steps := orderChanges(withoutGroupTemplates(plan), status)
 	return withGroupTemplates(withPrerequisites(steps, plan), plan)
+}
+
+// orderAfterRotation puts the change at the index first. All others were planned with the old keys, so even an urgent one waits for it.
+func orderAfterRotation(plan diff.Plan, index int, status Status) []Step {
+	first := plan.Changes[index]
+	plan.Changes = slices.Delete(slices.Clone(plan.Changes), index, index+1)
+
+	steps := Steps(plan, status)
+	for i := range steps {
+		steps[i].After = topology.SortRefs(append(slices.Clone(steps[i].After), first.Ref))
+		if steps[i].MayRunEarly {
+			steps[i].Prerequisites = topology.SortRefs(append(slices.Clone(steps[i].Prerequisites), first.Ref))
+		}
+	}
+	return slices.Insert(steps, 0, Step{Change: first})
 }
 
 func orderChanges(plan diff.Plan, status Status) []Step {

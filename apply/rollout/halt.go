@@ -17,6 +17,9 @@ func NextForControlPlane(group input.ControlPlaneGroup) action.Remediation {
 	if group.Marks.IsHalted {
 		return rollBackControlPlane(group).For(group.Ref)
 	}
+	if retry := replaceFailedControlPlaneNode(group); !retry.IsEmpty() {
+		return retry.For(group.Ref)
+	}
 
 	remediation := decideHalt(group.Group, controlPlaneEvidence(group))
 	if remediation.IsEmpty() && isControlPlaneRolled(group) {
@@ -29,6 +32,9 @@ func NextForControlPlane(group input.ControlPlaneGroup) action.Remediation {
 func NextForWorkers(group input.WorkerGroup) action.Remediation {
 	if group.Marks.IsHalted {
 		return rollBackWorkers(group).For(group.Ref)
+	}
+	if retry := replaceFailedWorker(group); !retry.IsEmpty() {
+		return retry.For(group.Ref)
 	}
 
 	remediation := decideHalt(group.Group, workerEvidence(group))

@@ -5,19 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/groupstatus"
-	"github.com/quorate/quorate/internal/kopskeys"
-	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/access"
 )
 
 func rotateCommand() *cobra.Command {
@@ -29,17 +22,21 @@ func rotateCommand() *cobra.Command {
 		Long: `Rotate keysets in three steps: add creates a new key pair and trusts it, promote
 makes it the signing key, and distrust stops trusting the older ones. Each step
 only edits the state store; the service or quorate apply then replaces the
-instances.
+instances. quorate.dev/rotate-keys does the same by a commit.
 
 etcd loses quorum if its members do not trust each other, so a step is refused
-until the plan has no changes and the control plane is ready. Repeating a step
-changes nothing.`,
+until every node has the last one and the control plane is ready. Repeating a
+step changes nothing.`,
 	}
 
 	opts.addClusterFlags(cmd)
 	cmd.Flags().StringVar(&opts.keyset, "keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
 
-	opts.configureStoreEdit(cmd, rendering.RotationSteps, opts.rotate)
+	var steps []string
+	for _, step := range kopskeyset.Steps {
+		steps = append(steps, string(step))
+	}
+	opts.configureStoreEdit(cmd, steps, opts.rotate)
 	return cmd
 }
 
@@ -51,16 +48,12 @@ type rotateOptions struct {
 
 // rotate runs one step of a rotation, and writes the new keysets into the cluster's state store.
 func (o *rotateOptions) rotate(cmd *cobra.Command, step string, cluster desired.Cluster) error {
-	ctx := cmd.Context()
 	url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")
-	runStep := func(keysets map[string]string) (map[string]string, error) {
-		return rotateKeysets(ctx, o.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
-	}
 
 	var written []string
 	change := newLocalChange(cmd, o.access(), cluster, step, cmp.Or(o.keyset, "all"))
-	err := change.editStore(ctx, url, func(ctx context.Context) (err error) {
-		written, err = kopskeys.Rotate(ctx, o.access().WritableBuckets(cluster), url, o.keyset, runStep)
+	err := change.editStore(cmd.Context(), url, func(ctx context.Context) (err error) {
+		written, err = o.writeStep(ctx, kopskeyset.Step(step), cluster)
 		return err
 	})
 
@@ -80,52 +73,25 @@ func (o *rotateOptions) rotate(cmd *cobra.Command, step string, cluster desired.
 	return nil
 }
 
-// rotateKeysets runs one step of a rotation with kops, and returns the new keysets. It refuses unless every instance has booted with
-// the current keysets.
-func rotateKeysets(
-	ctx context.Context,
-	provider *access.Provider,
-	cluster desired.Cluster,
-	rotation rendering.Rotation,
-) (map[string]string, error) {
-	planner, err := provider.Planner(ctx, cluster)
+// writeStep returns the keysets that it wrote, even beside an error.
+func (o *rotateOptions) writeStep(ctx context.Context, step kopskeyset.Step, cluster desired.Cluster) ([]string, error) {
+	planner, err := o.access().Planner(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-
 	planned, err := planner.Plan(ctx, cluster)
 	if err != nil {
 		return nil, fmt.Errorf("check for pending changes: %w", err)
 	}
 
-	if !planned.Plan.Empty() {
-		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first",
-			printable.Count(len(planned.Plan.Changes), "change"))
-	}
-	if outdated := condition.First(planned.Plan.HeldNotice(), planned.Plan.KarpenterNotice()); outdated.IsSet() {
-		return nil, fmt.Errorf("no keyset is changed while nodes may lack the last step of a rotation: %s", outdated)
-	}
-
-	controlPlane, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings, planned.Nodes)
-	if err != nil {
-		return nil, fmt.Errorf("check the control plane: %w", err)
-	}
-
-	// An empty plan is not enough: it is empty as soon as the last old instance is gone. If the replacement then fails, the group
-	// rolls back to the old keys.
-	allMarks := slices.Collect(maps.Values(planned.State.Facts.Marks))
-	mayRollBack := slices.ContainsFunc(allMarks, func(marks groupstatus.Marks) bool { return marks.RolledFrom.IsSet() })
-	if mayRollBack || !controlPlane.Ready() {
-		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate check")
-	}
-
-	kops, err := provider.InstalledKopsRenderer()
-	if err != nil {
+	write, err := planner.PlanRotationStep(ctx, planned, step, o.keyset)
+	if err != nil || !write.IsSet() {
 		return nil, err
 	}
 
-	// Without this file the version is empty, which selects the default kops.
-	versionFile := topology.StoreFile{Path: topology.KopsVersionFile}
-	version, _ := topology.Find[topology.StoreFile](planned.Cluster.Topology, versionFile.Ref())
-	return kops.Rotate(ctx, version.Content, rotation)
+	written, err := o.access().RotateKeys(ctx, cluster, write)
+	if err == nil && len(written) < len(write.From) {
+		err = errors.New("another writer changed a keyset meanwhile; run quorate status")
+	}
+	return written, err
 }

@@ -20,7 +20,6 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -64,98 +63,6 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	maps.DeleteFunc(generated, func(path, _ string) bool { return !slices.Contains(request.Generate, path) })
 	return generated, nil
 }
-
-// RotationSteps are the steps of a key rotation, in order: trust a new key pair, sign with it, and distrust the old ones.
-var RotationSteps = []string{"add", "promote", "distrust"}
-
-// A Rotation applies one of [RotationSteps] to keysets. Keysets has their documents, including the private keys, by name.
-type Rotation struct {
-	Step    string
-	Keysets map[string]string
-}
-
-// rotationCluster is the minimal Cluster manifest that kops's keypair commands accept.
-const rotationCluster = `{"apiVersion": "kops.k8s.io/v1alpha2", "kind": "Cluster", ` +
-	`"metadata": {"name": "keys.invalid"}, "spec": {"cloudProvider": "aws"}}`
-
-// Rotate runs `kops create keypair`, `kops promote keypair` or `kops distrust keypair` for each keyset. It returns the new
-// documents by name, and leaves out keysets that have already completed the step. They are never written to disk or cached.
-func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation) (map[string]string, error) {
-	j, err := r.newJob(ctx, version, Request{Manifests: []string{rotationCluster}})
-	if err != nil {
-		return nil, err
-	}
-
-	verb := rotation.Step
-	if verb == "add" {
-		verb = "create"
-	}
-
-	changed := map[string]string{}
-	for name, document := range rotation.Keysets {
-		parsed, err := kopskeyset.Parse([]byte(document))
-		if err != nil || len(parsed.Spec.Keys) == 0 {
-			return nil, fmt.Errorf("the keyset %s cannot be read", name)
-		}
-		if verb == "create" && hasStagedKey(parsed) {
-			continue
-		}
-
-		written, err := j.runKeypairCommand(ctx, verb, name, document)
-		if err != nil {
-			return nil, err
-		}
-		if written != "" {
-			changed[name] = written
-		}
-	}
-	return changed, nil
-}
-
-// runKeypairCommand runs `kops VERB keypair NAME` on a state store that has only this keyset. It returns the document that kops
-// wrote, or "" if kops changed nothing.
-func (j *job) runKeypairCommand(ctx context.Context, verb, name, document string) (string, error) {
-	store := map[string]string{
-		clusterFile:      j.documents.cluster.String(),
-		keysetPath(name): document,
-	}
-	proxy := j.newProxy(facts{Account: Account{Region: "us-east-1"}}, store)
-	workspace, err := j.newWorkspace(proxy)
-	if err != nil {
-		return "", err
-	}
-
-	runErr := proxy.runKops(ctx, workspace, verb, "keypair", name, "--name="+j.documents.cluster.name())
-	closeErr := workspace.Close()
-	if _, failed := errors.AsType[kopsbin.ExitError](runErr); failed { // its message may quote a key
-		return "", fmt.Errorf("kops %s keypair %s failed; run it by hand to see why", verb, name)
-	}
-	if err := errors.Join(runErr, closeErr); err != nil {
-		return "", fmt.Errorf("%s a key pair of %s: %w", verb, name, err)
-	}
-	return proxy.writtenFiles()[keysetPath(name)], nil
-}
-
-// hasStagedKey reports whether a key pair has been added and not promoted. kops would add another one each time.
-func hasStagedKey(k kopskeyset.Keyset) bool {
-	if k.Spec.PrimaryID == "" {
-		return false
-	}
-	return slices.ContainsFunc(k.Spec.Keys, func(key kopskeyset.Pair) bool {
-		canSign := key.Distrusted == "" && key.Private != ""
-		return canSign && isLaterID(key.ID, k.Spec.PrimaryID)
-	})
-}
-
-// isLaterID compares two IDs of key pairs, which are decimal numbers of any length.
-func isLaterID(id, than string) bool {
-	if len(id) != len(than) {
-		return len(id) > len(than)
-	}
-	return id > than
-}
-
-const serviceAccountKeyset = "service-account"
 
 func keysetPath(name string) string { return "pki/private/" + name + "/keyset.yaml" }
 
@@ -262,7 +169,7 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 	keysets := map[string]string{}
 	for name, primary := range config.KeypairIDs {
 		bundle := config.CAs[name]
-		if name == serviceAccountKeyset {
+		if name == kopskeyset.ServiceAccount {
 			bundle = cmp.Or(config.APIServerConfig.ServiceAccountPublicKeys, bundle)
 		}
 
@@ -308,7 +215,7 @@ func parseBundle(bundle, primary string) ([]kopskeyset.Pair, error) {
 // asCertificate returns a PEM block as a certificate. The keys of service accounts are bare public keys, which it wraps in one.
 func asCertificate(block *pem.Block) ([]byte, error) {
 	if publicKey, err := x509.ParsePKIXPublicKey(block.Bytes); err == nil {
-		return newCertificate(serviceAccountKeyset, publicKey)
+		return newCertificate(kopskeyset.ServiceAccount, publicKey)
 	}
 	return pem.EncodeToMemory(block), nil
 }

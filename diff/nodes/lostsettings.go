@@ -15,7 +15,7 @@ func NoteLostSettings(in diff.Input, plan *diff.Plan) {
 		return
 	}
 
-	whole := plan.WithAddonRolls()
+	whole := plan.WithLaterRolls()
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have) {
 		ref := group.Ref()
 		_, isWanted := in.Want.Get(ref)

@@ -114,7 +114,7 @@ func requestedReason(in diff.Input, group topology.InstanceGroup, instance topol
 	if in.NeedsUpdate[instance.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"
 	}
-	return in.MarkedByAddon[instance.ID]
+	return in.MarkedLater[instance.ID]
 }
 
 // ageLimitReason returns why an instance with this launch time must be replaced under quorate.dev/roll-at or

@@ -58,7 +58,7 @@ func TestAddonUpdateReplacesSelectedNodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			plan := planAddon(t, c.channel, c.tags)
 			var replaced []topology.Role
-			for _, change := range plan.WithAddonRolls().Changes {
+			for _, change := range plan.WithLaterRolls().Changes {
 				for _, m := range change.Old {
 					if replaced = append(replaced, topology.Role(m.ID)); !strings.Contains(m.Reason, "addon cilium") {
 						t.Errorf("the reason to replace %s is \"%s\", want it to name addon cilium", m.ID, m.Reason)
@@ -81,7 +81,7 @@ func TestUnappliedChannelChangeCausesNoRollout(t *testing.T) {
 		t.Errorf("risks = %v, want 1 quorum-affecting and 2 rolling, because each class needs its own approvals", risks)
 	}
 	plan.Changes = nil // as the drift policy does
-	if plan.Risk() != diff.RiskNothing || !plan.WithAddonRolls().Empty() {
+	if plan.Risk() != diff.RiskNothing || !plan.WithLaterRolls().Empty() {
 		t.Errorf("got risk %s, want no risk and no addon rollout", plan.Risk())
 	}
 }

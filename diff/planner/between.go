@@ -154,20 +154,35 @@ func hasScalingPolicy(group topology.Ref, have topology.Topology) bool {
 // returns only those that replace more instances than the plan already does.
 func predictAddonRolls(in diff.Input, plan diff.Plan) []diff.Change {
 	channel := plan.Change(addons.ChannelRef)
-	in.MarkedByAddon = map[string]string{}
+	in.MarkedLater = map[string]string{}
 	for _, addon := range addons.ListNeedingRoll(channel.Want, channel.Have) {
 		for _, instance := range in.Instances {
 			group, found := findGroupOf(in.Have, instance)
 			if found && !instance.IsInWarmPool() && addon.MarksNodesOf(group) {
-				in.MarkedByAddon[instance.ID] = addon.ReplacementReason()
+				in.MarkedLater[instance.ID] = addon.ReplacementReason()
 			}
 		}
 	}
-	if len(in.MarkedByAddon) == 0 {
+	return predictRolls(in, plan)
+}
+
+// PredictKeyRolls returns [diff.Plan.KeyRolls] for a plan that [Between] has made from the same input.
+func PredictKeyRolls(in diff.Input, plan diff.Plan, rotation diff.KeyRotation) []diff.Change {
+	in.MarkedLater = map[string]string{}
+	for _, instance := range in.Instances {
+		if rotation.Reaches(instance.Role) {
+			in.MarkedLater[instance.ID] = "launched before this step of the key rotation"
+		}
+	}
+	return predictRolls(in, plan)
+}
+
+// predictRolls plans again, as if the instances in [diff.Input.MarkedLater] were outdated already.
+func predictRolls(in diff.Input, plan diff.Plan) []diff.Change {
+	if len(in.MarkedLater) == 0 {
 		return nil
 	}
 
-	// Plan again, as if the addons had already marked those nodes.
 	marked := buildPlan(in)
 	return slices.DeleteFunc(marked.Changes, func(c diff.Change) bool {
 		return c.Effect != diff.Roll || len(c.Old) <= len(plan.Change(c.Ref).Old)

@@ -31,6 +31,8 @@ func (p Plan) availabilityLine() string {
 		return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete
 	}
 	switch {
+	case p.Rotation.IsSet():
+		return "" // [Plan.rotationAccessLine] says what stops working
 	case p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys):
 		return "Whatever still uses the removed resources stops working."
 	case p.upgradesLater():

@@ -39,6 +39,9 @@ func (p Plan) ShortHeadline(limit int) string {
 }
 
 func (p Plan) headline() headline {
+	if text := p.rotationHeadline(); text != "" {
+		return headline{main: text, others: len(p.manifestPhrases())}
+	}
 	if text := p.describeAsWhole(); text != "" {
 		return headline{main: text}
 	}

@@ -45,6 +45,7 @@ type jsonPlan struct {
 	// Irreversible is about the whole change, so it can be set although none of Changes has it.
 	Irreversible bool `json:"irreversible,omitempty"`
 
+	Rotation      diff.KeyRotation   `json:"keyRotation,omitzero"`
 	Security      []security.Finding `json:"security,omitempty"`
 	Drift         []jsonDrift        `json:"drift,omitempty"`
 	Confirmations []confirm.Request  `json:"confirmations,omitempty"`
@@ -72,6 +73,7 @@ func JSON(w io.Writer, p Plan) error {
 		Unmanaged:     p.Unmanaged,
 		Summary:       map[string]int{},
 		FirstPlan:     p.FirstPlan,
+		Rotation:      p.Rotation,
 		Security:      p.Security,
 		Confirmations: p.Confirmations,
 	}

@@ -30,6 +30,8 @@ type Plan struct {
 	NeverStarted bool
 	// MayUpgrade is set if the plan replaces API servers whose version is unknown, and may be an older minor version.
 	MayUpgrade bool
+	// Rotation is zero unless the plan has to do with a key rotation.
+	Rotation diff.KeyRotation
 	// OnlyDrift is set if every change corrects drift that needs no confirmation.
 	OnlyDrift bool
 

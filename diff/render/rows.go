@@ -226,6 +226,8 @@ func (p Plan) explainIrreversible() string {
 		return "Not possible once it has started: etcd cannot be downgraded."
 	case p.MayUpgrade:
 		return "Not possible if the old API servers run an older minor version, which is unknown without access to Kubernetes."
+	case p.Rotation.IsSet():
+		return "No commit takes back a step of a key rotation. If its rollout halts, remove the cause, and confirm a retry."
 	case p.upgradesKops():
 		return "A revert does not undo it: kops cannot be downgraded."
 	case p.changesVolume(func(c diff.Change) bool { return replacesMember(c) && c.Has("encrypted") }):

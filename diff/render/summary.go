@@ -50,10 +50,10 @@ func Summarize(p Plan) Summary {
 	case len(p.Lines) > 0 || len(p.Security) > 0 || p.upgradesLater():
 		summary.Add("Risk", p.riskLines()...)
 		summary.Add("Replaces", p.replacesLine(), p.autoScalingLine(), p.relabelsLine(), p.karpenterLine(),
-			p.etcdVersionLine(), p.laterStepsLine())
+			p.etcdVersionLine(), p.laterStepsLine(), p.rotationStepsLine())
 		summary.Add("Deletes", p.deletesLines()...)
 		summary.Add("Keeps", p.keepsLines()...)
-		summary.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
+		summary.Add("Availability", append(p.listAPIAccessLosses(), p.rotationAccessLine(), p.availabilityLine())...)
 		summary.Add("Rollback", p.rollbackLine())
 		summary.Add("Blockers", blockers...)
 		summary.Add("Security", append(p.securityLines(), p.accessLine())...)
@@ -226,6 +226,7 @@ func (s *Summary) AddRisk(lines ...string) {
 func SummarizeEdit(p Plan) (summary Summary, details string) {
 	summary.Headline = p.Headline()
 	summary.Add("Risk", p.riskLines()...)
+	summary.Add("Replaces", p.rotationStepsLine())
 	summary.Add("Security", p.securityLines()...)
 
 	return summary, foldSection("Security changes", fenceDiff(securityDiff(p.Security))) +

@@ -39,10 +39,10 @@ var fieldRules = []fieldRule{
 		category: encryption,
 		check:    unlessOneOf(nil, "false"),
 	},
-	// A restore brings back revoked tokens and roles.
+	// A restore brings back revoked tokens and roles, and a rotation changes whom the cluster trusts.
 	{
 		kinds:    []string{manifest.KindCluster},
-		paths:    []string{"metadata.annotations[quorate.dev/restore]"},
+		paths:    []string{"metadata.annotations[quorate.dev/{restore,rotate-keys}]"},
 		category: Authentication,
 		check:    unlessOneOf(nil),
 	},

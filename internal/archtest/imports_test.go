@@ -174,7 +174,7 @@ func TestImportRulesHaveNoUnusedEntries(t *testing.T) {
 	}
 }
 
-var operations = []string{"apply/etcd", "apply/repair", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown"}
+var operations = []string{"apply/etcd", "apply/repair", "apply/restore", "apply/rollout", "apply/rotation", "apply/stop", "apply/teardown"}
 
 // A client adds seconds to the linking of every test that reaches it.
 func TestPackagesThatDecideImportNoClient(t *testing.T) {

@@ -29,7 +29,7 @@ var importRules = map[string]importRule{
 	"desired": {
 		[]string{
 			"desired/kopsspec", "desired/rendering", "internal/cidr", "internal/condition", "internal/confirm", "internal/instancetype",
-			"internal/kopsbin", "internal/lists", "internal/printable", "internal/topology",
+			"internal/kopsbin", "internal/kopskeyset", "internal/lists", "internal/printable", "internal/topology",
 		},
 		pureStageReason,
 	},
@@ -95,7 +95,7 @@ var importRules = map[string]importRule{
 	"diff": {
 		[]string{
 			"diff/addons", "diff/manifest", "diff/revision", "diff/security", "internal/cidr", "internal/condition",
-			"internal/iampolicy", "internal/karpenter", "internal/lists", "internal/printable", "internal/redact", "internal/topology",
+			"internal/iampolicy", "internal/karpenter", "internal/kopskeyset", "internal/lists", "internal/printable", "internal/redact", "internal/topology",
 			"internal/yamldoc",
 		},
 		pureStageReason,
@@ -144,7 +144,7 @@ var importRules = map[string]importRule{
 	},
 	"diff/render": {
 		[]string{
-			"diff", "diff/security", "internal/condition", "internal/confirm", "internal/lists", "internal/prices", "internal/printable",
+			"diff", "diff/security", "internal/condition", "internal/confirm", "internal/kopskeyset", "internal/lists", "internal/prices", "internal/printable",
 			"internal/topology",
 		},
 		"it formats a plan, and must not be able to change or apply one",
@@ -155,14 +155,14 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/backstop",
 			"apply/creation", "apply/disruption", "apply/etcd", "apply/input", "apply/node", "apply/order", "apply/pace", "apply/quorum",
-			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "diff", "diff/addons",
+			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/rotation", "apply/stop", "apply/teardown", "diff", "diff/addons",
 			"diff/membership", "internal/awsapi", "internal/awscall", "internal/condition", "internal/etcdclient", "internal/etcdstatus",
-			"internal/groupstatus", "internal/keysample", "internal/lists", "internal/netutil", "internal/printable", "internal/topology",
+			"internal/groupstatus", "internal/keysample", "internal/kopskeyset", "internal/lists", "internal/netutil", "internal/printable", "internal/topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
 	"apply/action": {
-		[]string{"actual", "apply/order", "diff", "internal/condition", "internal/topology"},
+		[]string{"actual", "apply/order", "diff", "internal/condition", "internal/kopskeyset", "internal/topology"},
 		"it defines plain values",
 	},
 	"apply/admission": {[]string{"internal/condition"}, "it is one table"},
@@ -256,6 +256,13 @@ var importRules = map[string]importRule{
 		},
 		operationReason,
 	},
+	"apply/rotation": {
+		[]string{
+			"actual", "apply/action", "diff", "internal/condition", "internal/confirm", "internal/kopskeyset", "internal/printable",
+			"internal/topology",
+		},
+		"it only decides, and no operation imports another",
+	},
 	"apply/stop": {
 		[]string{"actual", "actual/health", "apply/action", "apply/input", "diff", "internal/condition", "internal/topology"},
 		operationReason,
@@ -276,10 +283,10 @@ var importRules = map[string]importRule{
 	},
 	"sync/access": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "desired",
+			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "apply/rotation", "desired",
 			"desired/channel", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/awsapi",
 			"internal/awscall", "internal/condition", "internal/durable", "internal/etcdbackup", "internal/etcdclient",
-			"internal/etcdstatus", "internal/format", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore",
+			"internal/etcdstatus", "internal/format", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopskeyset", "internal/kopsstore",
 			"internal/kubeclient", "internal/netutil", "internal/printable", "internal/sandbox", "internal/topology", "sync/backups",
 			"sync/bundle", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules",
@@ -346,7 +353,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/bootfiles": {
 		[]string{
 			"actual", "actual/discovery", "desired", "desired/kopsfields", "desired/rendering", "diff/revision", "internal/awsapi",
-			"internal/karpenter", "internal/kopsbin", "internal/kopskeys", "internal/kopsstore", "internal/printable",
+			"internal/karpenter", "internal/kopsbin", "internal/kopskeys", "internal/kopskeyset", "internal/kopsstore", "internal/printable",
 			"internal/topology",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
@@ -377,10 +384,10 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/discovery", "actual/health", "apply/availability", "apply/disruption", "apply/input", "apply/order",
 			"apply/pace", "apply/preflight",
-			"apply/quorum", "apply/restore", "apply/rollout", "desired", "desired/channel", "desired/rendering", "diff", "diff/addons",
+			"apply/quorum", "apply/restore", "apply/rollout", "apply/rotation", "desired", "desired/channel", "desired/rendering", "diff", "diff/addons",
 			"diff/manifest", "diff/planner", "diff/prune", "diff/render", "diff/security", "internal/awsapi", "internal/awscall",
 			"internal/condition", "internal/confirm", "internal/durable", "internal/etcdbackup", "internal/groupstatus",
-			"internal/kopsbin", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/lists", "internal/prices",
+			"internal/kopsbin", "internal/kopskeyset", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/lists", "internal/prices",
 			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
 			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules", "sync/upkeep",
@@ -561,10 +568,10 @@ var importRules = map[string]importRule{
 	// The command line.
 	"cmd/quorate": {
 		[]string{
-			"actual", "apply", "apply/restore", "desired", "desired/kopsspec", "desired/layout", "desired/rendering",
+			"actual", "apply", "apply/restore", "desired", "desired/kopsspec", "desired/layout",
 			"desired/templates", "diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/cli", "internal/clock",
-			"internal/condition", "internal/confirm", "internal/groupstatus", "internal/kopsbin", "internal/kopskeys",
-			"internal/kopsstore", "internal/lists", "internal/permissions", "internal/prices", "internal/printable",
+			"internal/condition", "internal/confirm", "internal/kopsbin", "internal/kopskeys",
+			"internal/kopskeyset", "internal/kopsstore", "internal/lists", "internal/permissions", "internal/prices", "internal/printable",
 			"internal/topology", "sync/...",
 		},
 		"it only handles flags, output and exit codes",
@@ -604,7 +611,7 @@ var importRules = map[string]importRule{
 		[]string{"internal/kopskeyset", "internal/kopsstore", "internal/topology"},
 		"it opens private keys, so it stays small and does not call AWS itself",
 	},
-	"internal/kopskeyset": {nil, "the renderer shares it with the reader of private keys, and must not depend on AWS"},
+	"internal/kopskeyset": {nil, "all stages share it with the reader of private keys, and it must not depend on AWS"},
 	"internal/format": {
 		[]string{"internal/condition", "internal/printable"},
 		"it knows the version of what is stored, and not its meaning",

@@ -37,6 +37,8 @@ const (
 	AcceptData      Action = "data"       // continue after etcd's data has changed unexpectedly
 	Restore         Action = "restore"    // restore etcd after it has lost quorum
 	Overwrite       Action = "overwrite"  // restore etcd although it has quorum
+	PromoteKeys     Action = "promote"    // sign with the new keys of a rotation
+	DistrustKeys    Action = "distrust"   // stop trusting its old keys
 	OverrideRules   Action = "now"        // apply a plan without waiting for a window, a freeze or an earlier environment
 	ApplyStale      Action = "stale"      // let a command apply manifests that lack the commit of the cluster's service
 	ApplyRewritten  Action = "rewritten"  // delete resources although the branch has lost the commit that asked for them

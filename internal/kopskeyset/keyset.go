@@ -1,4 +1,4 @@
-// Package kopskeyset reads and writes kops's documents of kind Keyset. It does no I/O.
+// Package kopskeyset reads and writes kops's documents of kind Keyset, and says how far their rotation has come. It does no I/O.
 package kopskeyset
 
 import (

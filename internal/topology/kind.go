@@ -66,6 +66,8 @@ const (
 	KindAddon Kind = "addon"
 	// KindEtcdData is the content of all etcd clusters of the named cluster. A restore replaces it.
 	KindEtcdData Kind = "etcd-data"
+	// KindKeyRotation is the edit of the keysets for the named step of a key rotation.
+	KindKeyRotation Kind = "key-rotation"
 )
 
 // KindNodePool is the kind of a [NodePool], which plans have and topologies do not.

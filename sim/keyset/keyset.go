@@ -5,6 +5,7 @@
 package keyset
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/rand"
 	"crypto/rsa"
@@ -67,6 +68,56 @@ func New(name string) (Keyset, error) {
 
 // Rotate adds a key and makes it the primary one.
 func (k *Keyset) Rotate() error {
+	if err := k.add(); err != nil {
+		return err
+	}
+	k.Primary = k.Keys[len(k.Keys)-1].ID
+	return nil
+}
+
+// Edit does to each document what kops does in one step of a rotation: add, promote or distrust.
+func Edit(step string, documents map[string]string) (map[string]string, error) {
+	edited := map[string]string{}
+	for name, document := range documents {
+		k, err := Parse([]byte(document))
+		if err != nil {
+			return nil, err
+		}
+
+		switch step {
+		case "add":
+			err = k.add()
+		case "promote":
+			k.Primary = k.Keys[len(k.Keys)-1].ID
+		case "distrust":
+			for i := 0; k.Keys[i].ID != k.Primary; i++ {
+				k.Keys[i].distrustedAt = cmp.Or(k.Keys[i].distrustedAt, time.Now().UTC().Format(time.RFC3339))
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		edited[name] = string(k.YAML())
+	}
+	return edited, nil
+}
+
+// TrustedIDs returns the IDs of the keys that are not distrusted. Unlike [Parse], it accepts a document without private keys.
+func TrustedIDs(data []byte) (primary string, trusted []string, err error) {
+	var d document
+	if err := yaml.Unmarshal(data, &d); err != nil {
+		return "", nil, errors.New("it is no Keyset document as kops writes it")
+	}
+	for _, key := range d.Spec.Keys {
+		if key.Distrusted == "" {
+			trusted = append(trusted, key.ID)
+		}
+	}
+	return d.Spec.Primary, trusted, nil
+}
+
+// add adds a key that is only trusted.
+func (k *Keyset) add() error {
 	private, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		return fmt.Errorf("make a key for %s: %w", k.Name, err)
@@ -85,8 +136,7 @@ func (k *Keyset) Rotate() error {
 	if err != nil {
 		return err
 	}
-	k.Primary = serial.String()
-	k.Keys = append(k.Keys, Key{ID: k.Primary, Certificate: certificate, private: private})
+	k.Keys = append(k.Keys, Key{ID: serial.String(), Certificate: certificate, private: private})
 	return nil
 }
 

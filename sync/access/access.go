@@ -90,11 +90,12 @@ type Etcd interface {
 	FinishRestore(ctx context.Context, main etcdstatus.Cluster, sample keysample.Sample) (etcdstatus.Restored, error)
 }
 
-// Kops renders a cluster's manifests, and generates the keys that its instances read when they boot. [bootfiles.TopologyBuilder]
+// Kops renders a cluster's manifests, and generates and rotates the keys that its instances read when they boot. [bootfiles.TopologyBuilder]
 // implements it.
 type Kops interface {
 	planning.Kops
 	Keys(cluster desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error)
+	Rotate(ctx context.Context, cluster desired.Cluster, rotation rendering.Rotation) (map[string]string, error)
 }
 
 // A Provider assembles the planner and the applier of a cluster from its clients and kops. It is safe for concurrent use.

@@ -43,7 +43,7 @@ func (a *Accounts) cacheOf(cluster string) durable.EncryptedCache {
 	return durable.EncryptedCache{Cache: a.immutable, Scope: endpoint + " " + role}
 }
 
-// cacheTTL is how long readThroughCache keeps a value. It is shorter than the rollout between two steps of a CA key rotation.
+// cacheTTL is how long readThroughCache keeps a value.
 const cacheTTL = 5 * time.Minute
 
 // A cacheEntry is the result of one read by readThroughCache.

@@ -56,8 +56,7 @@ func (c *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, 
 // etcdTLS returns a TLS configuration with client certificates for all of the cluster's etcd clusters. Cilium's etcd has its own
 // CA.
 func (c *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Config, error) {
-	key := "etcd/" + cluster.ConfigBase + "/" + cluster.Name
-	return readThroughCache(ctx, c.accounts, key, func() (*tls.Config, error) {
+	return readThroughCache(ctx, c.accounts, etcdCacheKey(cluster), func() (*tls.Config, error) {
 		purposes := []kopskeys.Purpose{kopskeys.Etcd("main")}
 		if cluster.HasEtcd("cilium") {
 			purposes = append(purposes, kopskeys.Etcd("cilium"))
@@ -73,6 +72,10 @@ func (c *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.
 		}
 		return kopskeys.ClientTLSConfig(time.Now, authorities...), nil
 	})
+}
+
+func etcdCacheKey(cluster desired.Cluster) string {
+	return "etcd/" + cluster.ConfigBase + "/" + cluster.Name
 }
 
 // openCA reads a CA with its private key.

@@ -35,12 +35,12 @@ func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 	if replaced := p.cfg.Environment.Renderer; replaced != nil {
 		return replaced, nil
 	}
-	return p.InstalledKopsRenderer()
+	return p.installedKopsRenderer()
 }
 
-// InstalledKopsRenderer returns the shared renderer that runs the installed kops binaries. It caches their output in the user's cache
+// installedKopsRenderer returns the shared renderer that runs the installed kops binaries. It caches their output in the user's cache
 // directory.
-func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
+func (p *Provider) installedKopsRenderer() (*rendering.Renderer, error) {
 	p.kopsMu.Lock()
 	defer p.kopsMu.Unlock()
 

@@ -105,15 +105,18 @@ type adminAccess struct {
 
 // loadAdminAccess returns the cluster's cached adminAccess, with config.Host set to the first server that is reachable.
 func (c *connector) loadAdminAccess(ctx context.Context, cluster desired.Cluster) (adminAccess, error) {
-	// The key has the settings that choose the CA and the endpoint, so that a change of either is not served from the cache.
-	key := fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer())
-	admin, err := readThroughCache(ctx, c.accounts, key, func() (adminAccess, error) { return c.newAdminAccess(ctx, cluster) })
+	admin, err := readThroughCache(ctx, c.accounts, adminCacheKey(cluster), func() (adminAccess, error) { return c.newAdminAccess(ctx, cluster) })
 	if err != nil {
 		return adminAccess{}, err
 	}
 
 	admin.config.Host = firstReachableServer(ctx, admin.config.Transport, admin.servers)
 	return admin, nil
+}
+
+// adminCacheKey has the settings that choose the CA and the endpoint, so that a change of either is not served from the cache.
+func adminCacheKey(cluster desired.Cluster) string {
+	return fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer())
 }
 
 // newAdminAccess reads the cluster's CA, and finds the URLs of its API.

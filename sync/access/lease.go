@@ -154,6 +154,8 @@ type clients struct {
 	*accountClients
 	// lease is the lock on the cluster that the running reconcile holds. It is nil before the first reconcile.
 	lease atomic.Pointer[lease.Lease]
+	// secretsDigest is that of the last plan; see [keyWatcher].
+	secretsDigest atomic.Pointer[string]
 }
 
 // requireLease rejects a mutating call unless the cluster's lease is held.

@@ -36,7 +36,8 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 
 	observer := p.newObserver(conn, cluster)
 	planner := planning.Planner{
-		Kops:           kops.Kops,
+		Kops:           keyWatcher{Kops: kops.Kops, clients: conn.clients, accounts: p.Accounts},
+		Kubeconfig:     p.connector.describeKubeconfig,
 		Prefetch:       kops.prefetch,
 		Now:            p.cfg.Environment.Now,
 		Store:          p.ClusterStore,
@@ -150,6 +151,7 @@ func (p *Provider) newApplyConfig(ctx context.Context, cluster desired.Cluster, 
 		FinishRestore: etcd.FinishRestore,
 		Kubernetes:    kubernetes,
 		Keys:          kops.Keys(cluster),
+		RotateKeys:    p.newKeyWriter(conn.clients, cluster, commit),
 		Now:           p.cfg.Environment.Now,
 		CheckPause:    func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}, nil

@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdstatus"
@@ -228,6 +229,11 @@ type dependencies struct {
 // Keys returns no generator, because the scenarios' kops asks for no keys.
 func (*dependencies) Keys(desired.Cluster) func(context.Context, []string) (map[string]string, error) {
 	return nil
+}
+
+// Rotate needs a kops that reads the state store.
+func (w *dependencies) Rotate(ctx context.Context, cluster desired.Cluster, rotation rendering.Rotation) (map[string]string, error) {
+	return w.Kops.(access.Kops).Rotate(ctx, cluster, rotation)
 }
 
 // FinishRestore reports the number of mismatches that the test has set.

@@ -17,8 +17,9 @@ import (
 func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome {
 	planned := result.Planned
 
-	// During a restore of etcd, the plan lacks the changes that must wait for it.
-	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive()
+	// During a restore of etcd, the plan lacks the changes that must wait for it. A key rotation that waits for a person gives up its
+	// slot and its admission, so that each of its steps needs a window of its own. Later environments wait for all three.
+	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || (planned.Rotation.IsOwed && !planned.Rotation.Wait.NeedsPerson())
 	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !hasWorkLeft)
 	problem, isTransient := findHealthProblem(result)
 
@@ -30,7 +31,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		Cluster:         cluster.Name,
 		Digest:          cluster.SpecDigest,
 		Done:            isDone,
-		Applied:         isDone || wasApplied(planned),
+		Applied:         (isDone || wasApplied(planned)) && !planned.Rotation.IsOwed,
 		NeededSlot:      rules.SlotFor(planned.Plan),
 		Begun:           hasBegun(planned, cluster),
 		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.WithoutRoutes().NeedsAttention()),
@@ -53,6 +54,8 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		outcome.Blocker = result.Status.SyncReason().Cause()
 	case result.Status.Reconcile.Stopped:
 		outcome.Blocker = "it is stopped"
+	case isDone && planned.Rotation.IsOwed:
+		outcome.Blocker = planned.Rotation.Wait.Shorten().Cause()
 	case !outcome.Applied && !outcome.AtWork && !outcome.WaitsForOthers:
 		outcome.Blocker = result.Blocker.Cause() // a pause, a freeze or a window
 	}
@@ -106,5 +109,7 @@ func wasApplied(planned planning.Planned) bool {
 
 // hasBegun reports whether the cluster's own records say that it has begun to apply the manifests, and has not finished.
 func hasBegun(planned planning.Planned, manifests desired.Cluster) bool {
-	return planned.Accepted.SpecDigest == manifests.SpecDigest && planned.Drift != nil && planned.Drift.Unfinished
+	isUnfinished := planned.Drift != nil && planned.Drift.Unfinished
+	beginsStep := planned.Rotation.Write.IsSet()
+	return planned.Accepted.SpecDigest == manifests.SpecDigest && isUnfinished && !beginsStep
 }

@@ -123,7 +123,7 @@ func (n *scenario) planBesideService(cluster desired.Cluster, when string, befor
 		return
 	}
 
-	for _, change := range planned.Plan.WithAddonRolls().Changes {
+	for _, change := range planned.Plan.WithLaterRolls().Changes {
 		if change.Effect != diff.InPlace || change.RestoresTemplate() {
 			n.Errorf("%s: %s has the effect %s: %+v", when, change.Ref, change.Effect, change.Fields)
 			return

@@ -45,6 +45,7 @@ func (r Result) StatusInput() status.Input {
 		Stopped:          planned.Stopped(),
 		Deleted:          r.Err == nil && planned.IsDeleted(),
 		ExternalWait:     findKarpenterWait(planned),
+		Rotation:         status.Rotation{Wait: planned.Rotation.Wait, IsOwed: planned.Rotation.IsOwed},
 		Summary:          buildSummary(planned, r.Report),
 	}
 

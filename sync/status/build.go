@@ -23,7 +23,7 @@ func Build(in Input) Status {
 		Kubernetes:   in.oldestRunningVersion(),
 		Health:       in.Health,
 		Conditions:   in.listConditions(),
-		Notices:      slices.Concat(in.Upkeep.Notices(), in.Notices),
+		Notices:      slices.Concat(in.listRotationNotices(), in.Upkeep.Notices(), in.Notices),
 		Upkeep:       in.Upkeep,
 		Applied:      in.isApplied(),
 		Summary:      in.Summary,

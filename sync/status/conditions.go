@@ -146,6 +146,8 @@ func (in Input) mainReason() condition.Condition {
 		why = in.explainBlocker()
 	case in.hasOnlyBlockedWork():
 		return in.Plan.Blocked[0]
+	case in.waitsForRotation():
+		return in.Rotation.Wait
 	case in.Report.State() == apply.Done && in.ExternalWait.IsSet():
 		return in.ExternalWait
 	}

@@ -49,6 +49,7 @@ type Input struct {
 	Irreversible bool
 	// ExternalWait is what the cluster still waits for although the plan is empty, such as Karpenter replacing its nodes.
 	ExternalWait condition.Condition
+	Rotation     Rotation
 
 	// Restore is set while an etcd restore is running or confirmed.
 	Restore condition.Condition
@@ -109,7 +110,9 @@ func (in Input) isPlanDone() bool {
 }
 
 // isApplied reports whether nothing is left to change or to wait for.
-func (in Input) isApplied() bool { return in.isPlanDone() && in.Report.State() == apply.Done }
+func (in Input) isApplied() bool {
+	return in.isPlanDone() && in.Report.State() == apply.Done && !in.Rotation.IsOwed
+}
 
 // hasOnlyBlockedWork reports whether the only work left is that of [diff.Plan.Blocked].
 func (in Input) hasOnlyBlockedWork() bool {
@@ -133,7 +136,7 @@ func (in Input) isIdle() bool {
 	switch {
 	case in.hasFailure():
 		return false
-	case in.isRefused() && !in.Report.Recovering:
+	case in.isRefused() && !in.Report.Recovering, in.isBlockedByRotation():
 		return true
 	}
 	return in.isApplied() || in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit

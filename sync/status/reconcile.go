@@ -92,7 +92,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Requeue:         in.decideRequeue(),
 		Rest:            in.Report.Rollout.Rest,
 		PlanDone:        in.isPlanDone(),
-		Gated:           in.Blocker.Active,
+		Gated:           in.Blocker.Active || in.isBlockedByRotation(),
 		Refused:         in.isRefused() || in.Blocker.Refused,
 		Stuck:           in.isStuck(),
 		Halts:           slices.ContainsFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.Acted && r.Verb == action.VerbHalt }),

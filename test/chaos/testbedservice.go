@@ -73,6 +73,11 @@ func (awsOnlyKops) Keys(desired.Cluster) func(context.Context, []string) (map[st
 	return nil
 }
 
+// Rotate fails, because there are no keys.
+func (awsOnlyKops) Rotate(context.Context, desired.Cluster, rendering.Rotation) (map[string]string, error) {
+	return nil, errors.ErrUnsupported
+}
+
 // reconcile runs one reconcile of the current manifest.
 func (t *testbed) reconcile(ctx context.Context) error {
 	if t.follower != nil {

@@ -114,6 +114,10 @@ func (r renamingRenderer) Keys(ctx context.Context, version string, request rend
 	return r.kops.Keys(ctx, version, request)
 }
 
+func (r renamingRenderer) Rotate(ctx context.Context, version string, rotation rendering.Rotation) (map[string]string, error) {
+	return r.kops.Rotate(ctx, version, rotation)
+}
+
 // renameResult returns a renamed copy of result. It does not modify result, which is shared.
 func renameResult(result rendering.Result, names renaming) (rendering.Result, error) {
 	files := map[string]string{}

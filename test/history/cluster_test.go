@@ -28,6 +28,7 @@ type cluster struct {
 	hasLostTargets bool
 	ledger         planLedger
 	imageRecord    imageRecord
+	keys           keyring
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups []*group

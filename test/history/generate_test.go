@@ -18,12 +18,15 @@ var (
 
 const longestWait = 35
 
-// generate draws a history. One world in five with a single cluster has Karpenter.
+// generate draws a history. One world in five with a single cluster has Karpenter, and one in twenty of the others rotates its keys.
 func generate(seed int) history {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	h := drawHistory(random)
 	if (len(h.clusterNames()) == 1 && random.IntN(5) == 0) || *alwaysKarpenter {
-		h = h.withKarpenter(random)
+		return h.withKarpenter(random)
+	}
+	if random.IntN(20) == 0 {
+		return h.asRotation(random)
 	}
 	return h
 }
@@ -161,7 +164,7 @@ var aims = []aim{
 	},
 	{ // Quorate forgets what it has just done.
 		opener:  regexp.MustCompile(``),
-		moments: moments,
+		moments: moments[:len(moments)-1], // without "keyset"
 		events:  []string{"kill", "kill", "shut-down", "lose-record", "kops"},
 		weight:  1,
 	},
@@ -365,7 +368,7 @@ func TestSeedsDrawEveryEvent(t *testing.T) {
 		}
 	}
 
-	for _, e := range slices.Concat(events, poolEvents, imageEvents) {
+	for _, e := range slices.Concat(events, poolEvents, imageEvents, keyEvents) {
 		if !drawn[e.name] {
 			t.Errorf("no seed draws %s", e.name)
 		}

@@ -33,6 +33,8 @@ type cachedKops struct {
 	results sync.Map                    // by the text of the manifests
 	// unlabeled has what each encoded user data would be without node labels.
 	unlabeled sync.Map
+	// keys has the [bootKeys] of each encoded user data that has any.
+	keys sync.Map
 }
 
 func newCachedKops(t *testing.T) *cachedKops {
@@ -67,7 +69,7 @@ func renderSketch(t *testing.T, kops bootfiles.Renderer, manifest string) render
 }
 
 func (*cachedKops) Keys(context.Context, string, rendering.Request) (map[string]string, error) {
-	return nil, errors.New("the cluster of a history has no keys")
+	return nil, errors.New("a history generates no keys")
 }
 
 func (k *cachedKops) Render(_ context.Context, _ string, request rendering.Request) (rendering.Result, error) {
@@ -85,8 +87,9 @@ func (k *cachedKops) Render(_ context.Context, _ string, request rendering.Reque
 	if request.Sketch {
 		result.Groups = nil
 		result.Files = nil
+		return result, nil
 	}
-	return result, nil
+	return k.withKeys(result, request.Store)
 }
 
 // editedFields are the fields of a Cluster and of an InstanceGroup that histories edit, and that kops's output depends on.

@@ -71,6 +71,9 @@ func (p player) setUp(h history, region []byte) {
 
 	for _, c := range p.clusters {
 		c.addBalancers(h)
+		if h.has("keys") {
+			c.addKeysets()
+		}
 		c.hasAutoscaler = h.has("autoscaler")
 		if c.hasAutoscaler {
 			c.scaleOut("nodes")
@@ -248,6 +251,7 @@ func (p player) playMinute() {
 
 		for _, c := range p.clusters {
 			c.closeLedger()
+			c.operator.confirmKeys()
 			if c.operator.wantsRestore {
 				c.operator.confirm("restore", "overwrite")
 			}

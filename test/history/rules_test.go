@@ -80,6 +80,8 @@ var rules = []rule{
 	{name: "bad-label", class: safety, onRetag: spreadsBadLabel},
 	{name: "held-labels", class: safety, onRetag: appliesHeldLabels},
 	{name: "foreign-keys", class: safety, cluster: touchesForeignKeys},
+	{name: "key-order", class: safety, cluster: splitsTrust},
+	{name: "key-once", class: safety, cluster: rotatesUnasked},
 	{name: "give-back", class: safety, anyGroup: staysOutOfService, within: progressDeadline + slack},
 
 	{name: "healthy-quorum", class: truth, cluster: hidesOutage, within: reactionTime},
@@ -98,6 +100,7 @@ var rules = []rule{
 	{name: "remedy", class: truth, cluster: advisesRefusedRevert, within: reactionTime},
 	{name: "waiting", class: truth, cluster: waitsInSilence, within: progressDeadline + slack},
 	{name: "synced", class: truth, cluster: hidesDifference, within: reactionTime},
+	{name: "synced-keys", class: truth, cluster: hidesRotation, within: reactionTime},
 	{name: "drifted-node", class: truth, instance: hidesDriftedNode, within: driftInterval + slack},
 	{name: "halt", class: truth, group: keepsTryingBadTemplate, within: readyWithin + slack},
 	{name: "halted-commit", class: truth, cluster: hidesHalt, within: reactionTime},

@@ -63,6 +63,8 @@ var traits = []trait{
 	{name: "service", percent: 25},
 	{name: "local-service", percent: 15},
 
+	{name: "keys"}, // see [history.asRotation]
+
 	// These are drawn by [history.withKarpenter].
 	{name: "pool", edit: addPool(0, 6)}, // the application runs only there
 	{name: "static-pool", edit: addPool(2, 3)},
@@ -151,6 +153,7 @@ var moments = []string{
 	"halt",     // with a rollback
 	"blocked",  // is notified
 	"finished", // is notified
+	"keyset",   // of a rotation, which has been written
 }
 
 // A word is a parsed word of a history. A trait has no field set.
@@ -208,7 +211,7 @@ func parseWord(text string) (_ word, found bool) {
 	}
 
 	name, value, _ := strings.Cut(text[scopeEnd:], "=")
-	for _, e := range slices.Concat(events, poolEvents, imageEvents) {
+	for _, e := range slices.Concat(events, poolEvents, imageEvents, keyEvents) {
 		if e.name == name && e.accepts(value) {
 			return word{
 				text:     text,

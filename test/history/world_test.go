@@ -247,6 +247,7 @@ func (w *world) observe(by actor) {
 	for _, c := range w.clusters {
 		c.groups = slices.DeleteFunc(c.groups, isDeleted)
 		c.instances = slices.DeleteFunc(c.instances, func(i *instance) bool { return i.State == "terminated" })
+		c.observeKeys()
 		c.observeTakeOuts(by)
 
 		for _, g := range c.allGroups() {

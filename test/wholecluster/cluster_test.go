@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -187,6 +188,8 @@ type cluster struct {
 	spec clusterSpec
 	// shopHost is the DNS name of the workload's load balancer.
 	shopHost string
+	// restartService kills the service, and starts another.
+	restartService func() error
 }
 
 // create starts the service, which creates the cluster. If byKops is set, it takes over one that kops has created.
@@ -198,10 +201,7 @@ func (c *cluster) create(t *testing.T, byKops bool) {
 		c.run(t, "kops create -f clusters/cluster.yaml; kops update cluster --yes --admin; kops validate cluster --wait 15m --interval 5s")
 	}
 
-	service := c.shell(t.Context(), "exec quorate run --repo clusters.git --poll 2s --soon 5s --drift '@every 1m' --cache-dir state --listen "+serviceAddress)
-	service.Stderr = c.createLog(t, "quorate.log")
-	must(t, service.Start())
-	t.Cleanup(func() { _ = service.Wait() })
+	c.startService(t)
 	c.awaitStatus(t, `^success: `)
 	c.run(t, "kops export kubeconfig --admin")
 	c.validate(t)
@@ -218,6 +218,30 @@ func (c *cluster) create(t *testing.T, byKops bool) {
 		}
 		return placeOrder(ctx, c.shopHost)
 	})
+}
+
+// startService starts the service, and sets c.restartService. The processes last as long as t, whichever scenario restarts them.
+func (c *cluster) startService(t *testing.T) {
+	t.Helper()
+	log := c.createLog(t, "quorate.log")
+	start := func() (*exec.Cmd, error) {
+		service := c.shell(t.Context(), "exec quorate run --repo clusters.git --poll 2s --soon 5s --drift '@every 1m' --cache-dir state --listen "+serviceAddress)
+		service.Stderr = log
+		return service, service.Start()
+	}
+
+	service, err := start()
+	must(t, err)
+	t.Cleanup(func() { _ = service.Wait() })
+
+	c.restartService = func() (err error) {
+		if err := service.Process.Kill(); err != nil {
+			return err
+		}
+		_ = service.Wait() // it reports the kill
+		service, err = start()
+		return err
+	}
 }
 
 func (c *cluster) commit(t *testing.T, spec clusterSpec, message string) {

@@ -36,6 +36,8 @@ type clusterSpec struct {
 	Moved bool
 	// Drift is the value of quorate.dev/drift, unless it is empty.
 	Drift string
+	// RotateKeys is the value of quorate.dev/rotate-keys, unless it is empty.
+	RotateKeys string
 	// ReadyWithin is the value of quorate.dev/ready-within, unless it is empty.
 	ReadyWithin string
 	// Restore and Confirm are the values of quorate.dev/restore and quorate.dev/confirm, unless they are empty.

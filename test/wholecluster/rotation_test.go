@@ -4,21 +4,16 @@ package wholecluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// testKeyRotation rotates all keysets, as docs/how-to/on-call.md describes under QuorateCertificateEnds.
+// testKeyRotation rotates all keysets by a commit, as docs/how-to/change-a-cluster.md describes.
 func (c *cluster) testKeyRotation(t *testing.T) {
-	// A rotation is not drift, so its rollouts must start even where drift is only reported. The rule that the cloud controller
-	// revokes when nodes join is drift, and is corrected in place.
-	reporting := c.spec
-	reporting.Drift = "report, in place=fix"
-	c.commit(t, reporting, "Only report drift that replaces nodes")
-	c.awaitStatus(t, `^success: `)
-
 	c.run(t, "cp .kube/config old-kubeconfig")
 	oldCredentials := map[string]string{
 		"client certificate":    "",
@@ -32,8 +27,20 @@ func (c *cluster) testKeyRotation(t *testing.T) {
 		c.run(t, authenticate+flags)
 	}
 
-	for _, step := range []string{"add", "promote", "distrust"} {
-		c.rotateKeys(t, step)
+	// A rotation is not drift, so its rollouts must start even where drift is only reported. The rule that the cloud controller
+	// revokes when nodes join is drift, and is corrected in place.
+	rotating := c.spec
+	rotating.Drift = "report, in place=fix"
+	rotating.RotateKeys = "2027-01"
+	rotating.Confirm = c.rollOutStep(t, rotating, "add", "promote")
+	rotating.Confirm = c.rollOutStep(t, rotating, "promote", "distrust")
+	c.rollOutStep(t, rotating, "distrust", "")
+
+	for keyset, count := range countWords(c.run(t, "kops get keypairs | tail -n +2 | cut -d' ' -f1")) {
+		all := c.run(t, "kops get keypairs --distrusted "+keyset+" | tail -n +2 | cut -d' ' -f1")
+		if count != 1 || countWords(all)[keyset] != 2 {
+			t.Errorf("%s has %d trusted keys among %q; want one new key, and one that is distrusted", keyset, count, all)
+		}
 	}
 
 	for name, flags := range oldCredentials {
@@ -43,25 +50,39 @@ func (c *cluster) testKeyRotation(t *testing.T) {
 		}
 	}
 
-	c.commit(t, c.spec, "Correct drift again")
+	c.commit(t, c.spec, "Correct drift again, and remove the annotations")
 	c.awaitStatus(t, `^success: `)
 }
 
-// rotateKeys runs one step of a rotation, and waits until the service has replaced each node once.
-func (c *cluster) rotateKeys(t *testing.T, step string) {
+// rollOutStep commits the spec, which starts a step of the rotation, and kills the service once a control-plane node is gone. It waits
+// until each node has been replaced once, and returns the ID that confirms the next step.
+func (c *cluster) rollOutStep(t *testing.T, spec clusterSpec, step, next string) (id string) {
 	t.Helper()
 	defer c.startClients(t)()
-	before, launched := c.nodes(t, ""), c.host.boots.Load()
+	before, controlPlane, launched := c.nodes(t, ""), c.nodes(t, "control-plane"), c.host.boots.Load()
+	isRunning := func(node string) bool {
+		return c.host.find(func(m *instance) bool { return "node/"+m.InstanceID == node }) != nil
+	}
 
-	logf(t, "quorate rotate %s:\n%s", step, c.run(t, "quorate rotate "+step+" clusters"))
+	c.commit(t, spec, "Rotate the keys: "+step)
 	eventually(t, func(context.Context) error {
-		if old := c.host.find(func(m *instance) bool { return slices.Contains(before, "node/"+m.InstanceID) }); old != nil {
-			return fmt.Errorf("instance %s has not been replaced", old.InstanceID)
+		if !slices.ContainsFunc(controlPlane, func(node string) bool { return !isRunning(node) }) {
+			return errors.New("no control-plane node has been replaced")
 		}
 		return nil
 	})
-	c.checkSettled(t)
+	must(t, c.restartService())
+	logf(t, "killed the service during %s", step)
 
+	if next == "" {
+		c.awaitStatus(t, `^success: `)
+	} else {
+		id = c.awaitConfirmationID(t, next)
+	}
+
+	if left := slices.IndexFunc(before, isRunning); left >= 0 {
+		t.Fatalf("%s has ended, and %s has not been replaced", step, before[left])
+	}
 	if n := int(c.host.boots.Load() - launched); n != len(before) {
 		t.Errorf("%s launched %d instances; want %d", step, n, len(before))
 	}
@@ -69,4 +90,34 @@ func (c *cluster) rotateKeys(t *testing.T, step string) {
 	// This gives the clients the new CA after add, and new credentials after promote.
 	c.run(t, "kops export kubeconfig --admin")
 	c.validate(t)
+	return id
+}
+
+// awaitConfirmationID waits until the service's status asks to confirm a step, and says what clients need by then.
+func (c *cluster) awaitConfirmationID(t *testing.T, step string) (id string) {
+	t.Helper()
+	offer := regexp.MustCompile(step + `-[0-9a-f]{12}`)
+
+	var shown string
+	eventually(t, func(ctx context.Context) error {
+		shown, _ = c.tryRun(ctx, "quorate status "+clusterName+" --server http://"+serviceAddress+" || true") // it fails while Blocked
+		if id = offer.FindString(shown); id == "" {
+			return fmt.Errorf("the status does not ask for %s:\n%s", step, shown)
+		}
+		return nil
+	})
+
+	logf(t, "%s", shown)
+	if !strings.Contains(strings.Join(strings.Fields(shown), " "), "kops export kubeconfig") {
+		t.Errorf("the status does not say what clients need before %s", step)
+	}
+	return id
+}
+
+func countWords(text string) map[string]int {
+	counts := map[string]int{}
+	for word := range strings.FieldsSeq(text) {
+		counts[word]++
+	}
+	return counts
 }

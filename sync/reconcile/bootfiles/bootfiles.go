@@ -25,6 +25,7 @@ import (
 type Renderer interface {
 	Render(ctx context.Context, kopsVersion string, r rendering.Request) (rendering.Result, error)
 	Keys(ctx context.Context, kopsVersion string, r rendering.Request) (map[string]string, error)
+	Rotate(ctx context.Context, kopsVersion string, r rendering.Rotation) (map[string]string, error)
 }
 
 // TopologyBuilder turns a cluster's manifests into its desired topology, using kops.
@@ -134,6 +135,7 @@ func withFullRendering(c desired.Cluster, state actual.State, req request, resul
 	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, req.Store, result.Files)...)
 	c.SecretsDigest = req.secretsDigest(result.Secrets)
 	c.ChangedSecrets = req.listChangedSecrets(result.Secrets)
+	c.Keysets = req.listKeysets(result)
 	return c, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -20,6 +21,8 @@ type request struct {
 	unpublished []string            // the keysets whose current certificates are not published
 	imageFiles  []topology.BootFile // the stored files that name container images
 	objects     []kopsstore.Object  // the objects in the cluster's folder that sort after backups/
+
+	keysets map[string]kopskeyset.State // by name
 }
 
 // secretsDigest hashes the stored versions of the secrets that kops uses, and of those that an operator writes. It returns
@@ -70,6 +73,9 @@ func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, st
 
 	if err := f.addStored(ctx, c, &req); err != nil {
 		return request{}, fmt.Errorf("read the state store: %w", err)
+	}
+	if err := req.describeKeysets(); err != nil {
+		return request{}, err
 	}
 	return req, nil
 }

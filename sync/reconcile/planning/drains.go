@@ -32,7 +32,7 @@ func (g *drainedGroups) add(name string, group kube.NodeGroup) {
 func (d *draft) rehearseDrains(ctx context.Context, api Kubernetes) {
 	var unchecked []string
 	var drained drainedGroups
-	for _, change := range d.Plan.WithAddonRolls().Changes {
+	for _, change := range d.Plan.WithLaterRolls().Changes {
 		group, isDrained := change.DrainedGroup()
 		if !isDrained || group.InstanceRole() == topology.ControlPlane || group.InstanceRole() == topology.Bastion {
 			continue

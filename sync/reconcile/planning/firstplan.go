@@ -26,7 +26,7 @@ func reviewFirstPlan(planned Planned) *render.FirstPlan {
 		return nil
 	}
 
-	plan := planned.Plan.WithAddonRolls()
+	plan := planned.Plan.WithLaterRolls()
 	first := &render.FirstPlan{Terraform: madeByTerraform(planned.State.Topology), Causes: map[topology.Ref]string{}}
 	edited := findEditedManifests(planned)
 

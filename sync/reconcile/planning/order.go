@@ -36,7 +36,7 @@ func (p Planner) orderSteps(ctx context.Context, planned *draft) {
 // plane only if the plan can disrupt its nodes, because no other order depends on their status.
 func (p Planner) observeStatuses(ctx context.Context, planned *draft) order.Status {
 	controlPlaneChanges := 0
-	for _, change := range planned.Plan.WithAddonRolls().Changes {
+	for _, change := range planned.Plan.WithLaterRolls().Changes {
 		if order.NeedsStatus(change) {
 			controlPlaneChanges++
 		}
@@ -76,14 +76,14 @@ func explainUnknownStatus(seen health.ControlPlane, err error) string {
 	return "no member of etcd can be reached from here; that needs --keys-from-state, and access to Kubernetes or a --proxy"
 }
 
-// withAddonRolls adds the rollouts that will follow when the plan's updated addons mark nodes for replacement. The result is for
+// withLaterRolls adds the rollouts that will follow from the plan's updated addons and new keys. The result is for
 // display only, and is never applied.
-func (p Planned) withAddonRolls() Planned {
-	if !p.Plan.HasAddonRolls() {
+func (p Planned) withLaterRolls() Planned {
+	if !p.Plan.HasLaterRolls() {
 		return p
 	}
 
-	p.Plan = p.Plan.WithAddonRolls()
+	p.Plan = p.Plan.WithLaterRolls()
 	p.Steps = order.Steps(p.Plan, p.orderedBy)
 	return p
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/apply/rotation"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
@@ -49,6 +50,8 @@ type Planned struct {
 	// Identity is the result of checking the cluster's account, region, VPC and etcd volumes.
 	Identity identity.Result
 	Restore  restore.State
+	// Rotation is the state of the key rotation. It is zero unless Compared is set.
+	Rotation rotation.Decision
 	// Nodes are those that the plan was made from, for the later stages of its reconcile.
 	Nodes actual.Nodes
 	// ControlPlane is the one that the steps were ordered by, or nil if it was not observed.
@@ -91,6 +94,7 @@ type Planned struct {
 	upkeep upkeep.Facts // see [Planned.UpkeepFacts]
 
 	replacesDeadNode bool // a control-plane node is replaced now, although the quorum gate is closed
+	knowsDrifted     bool // the nodes that Karpenter means to replace are known
 }
 
 // A Comparison is the desired side of a diff. Unlike the topology of [Planned.Cluster], Want has not adopted any drift.
@@ -150,7 +154,9 @@ func (p Planned) IsDeleted() bool {
 func (p Planned) Halted() bool { return p.Input(p.Cluster).Halt().IsSet() }
 
 // IsIrreversible reports whether a change is in progress that a revert cannot undo, such as an upgrade of Kubernetes.
-func (p Planned) IsIrreversible() bool { return p.Drift != nil && p.Drift.Irreversible }
+func (p Planned) IsIrreversible() bool {
+	return p.Plan.Rotation.IsSet() || (p.Drift != nil && p.Drift.Irreversible)
+}
 
 // OnlyAddsCapacity reports whether the manifests ask for nothing but larger worker groups. During a restore that is unknown,
 // because the plan leaves out rollouts.
@@ -190,6 +196,7 @@ func (p Planned) SettingsToAccept(manifests desired.Cluster) desired.Settings {
 	settings.Inventory = nextInventory(p)
 	settings.VolumeSizes = nextVolumeSizes(p)
 	settings.Confirmations = p.Confirmations.Record(p.At, areNew)
+	settings.Rotation = p.Rotation.Record
 	settings.PreviousAPI = findPreviousAPI(p, settings.APIEndpoint)
 	return settings
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/preflight"
+	"github.com/quorate/quorate/apply/rotation"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
@@ -71,6 +72,8 @@ type Planner struct {
 	ControlPlane func(context.Context, desired.Cluster, topology.Bindings, actual.Nodes) (health.ControlPlane, error)
 	// CanProbeEtcd is set if there is a client certificate for etcd.
 	CanProbeEtcd bool
+	// Kubeconfig describes the credentials that a user has given Quorate for the named cluster.
+	Kubeconfig func(cluster string) (rotation.Kubeconfig, error)
 	// KeyARN returns the ARN of the KMS key that an alias refers to.
 	KeyARN func(ctx context.Context, alias string) (string, error)
 	// Observer reads the state of the cluster's nodes, pods and etcd members.
@@ -155,6 +158,7 @@ func (p Planner) draftPlan(ctx context.Context, given desired.Cluster, opts Opti
 
 	planned.nodes = listNodes(ctx, p.Kubernetes, cluster, planned.State.Instances)
 	planned.Nodes = planned.nodes.Nodes
+	planned.knowsDrifted = planned.Nodes.AreKnown() && planned.nodes.driftErr == nil
 	planned.State.Instances = planned.nodes.fillVersions(planned.State.Instances)
 	planned.observed = planned.State
 	planned.incomplete = incomplete || planned.nodes.Err != nil || planned.Restore.IsActive()
@@ -214,6 +218,9 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	}
 	planned.keepHaltedTemplates()
 	planned.noteChangedSecrets()
+	if err := p.planRotation(ctx, planned); err != nil {
+		return err
+	}
 
 	// Only the changes that remain need a confirmation and a preflight.
 	planned.FirstPlan = reviewFirstPlan(planned.Planned)

@@ -55,7 +55,7 @@ func (p Planner) runPreflight(ctx context.Context, planned *draft) (preflight.Fi
 // listSlowStarts returns the groups whose surge would grow beyond one instance, if there is room for that. It includes those that
 // roll only once an addon has marked their nodes.
 func listSlowStarts(planned Planned) (groups []topology.Ref) {
-	for _, change := range planned.Plan.WithAddonRolls().Changes {
+	for _, change := range planned.Plan.WithLaterRolls().Changes {
 		size := planned.State.SizeOf(change.Ref)
 		if want, isGroup := change.Want.(topology.AutoScalingGroup); isGroup {
 			size = max(size, want.Min)
@@ -110,13 +110,13 @@ func (p Planned) OverrideHint() string {
 	return "if the preflight is wrong, override it once with " + override.Line()
 }
 
-// toPreflightChanges converts a plan's changes for the preflight. A replacement becomes a deletion and a creation. Restores, node
-// pools and forbidden changes are left out.
+// toPreflightChanges converts a plan's changes for the preflight. A replacement becomes a deletion and a creation. Restores, key
+// rotations, node pools and forbidden changes are left out.
 func toPreflightChanges(plan diff.Plan) []preflight.Change {
 	var changes []preflight.Change
 	for _, change := range plan.Changes {
 		isApplied := change.Effect != diff.None && change.Effect != diff.Forbid
-		if !isApplied || change.RestoresEtcd() || change.IsNodePool() {
+		if !isApplied || change.RestoresEtcd() || change.RotatesKeys() || change.IsNodePool() {
 			continue
 		}
 

@@ -119,6 +119,8 @@ func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (pl
 			RefreshImage:   cluster.ImageRefreshes(),
 			ReplaceVolumes: cluster.Policy.ReplaceVolumes,
 			Restore:        cluster.Policy.Restore.Text,
+			RotateKeys:     cluster.Policy.RotateKeys.Value,
+			RotatedKeysets: cluster.ListRotatedKeysets(),
 			Prune:          cluster.Policy.Prune,
 			Lifecycles:     cluster.Policy.Lifecycles,
 		},
@@ -275,11 +277,12 @@ func (p Planner) planBase(ctx context.Context, cluster desired.Cluster, whole *d
 
 // RenderDifference converts [Proposal.Difference] for [render.SummarizeEdit].
 func (p Proposal) RenderDifference() render.Plan {
-	plan := p.Difference.WithAddonRolls()
+	plan := p.Difference.WithLaterRolls()
 	rendered := render.Plan{
 		Risk:           plan.Risk(),
 		IndirectRisk:   plan.IndirectRisk(),
 		DeletesCluster: plan.IsTeardown(),
+		Rotation:       plan.Rotation,
 		Security:       plan.Security,
 	}
 

@@ -16,7 +16,7 @@ import (
 // Render converts the plan for display: the steps in order, then the forbidden changes. problems are warnings about the
 // manifests, and are listed before the plan's own warnings.
 func (p Planned) Render(problems ...desired.Problem) render.Plan {
-	p = p.withAddonRolls()
+	p = p.withLaterRolls()
 	return render.Plan{
 		Cluster:        p.Plan.Cluster,
 		Region:         p.Plan.Region,
@@ -26,6 +26,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		DeletesCluster: p.Plan.IsTeardown(),
 		NeverStarted:   hasNeverStarted(p.State),
 		MayUpgrade:     mayUpgradeAPIServers(p),
+		Rotation:       p.Plan.Rotation,
 		OnlyDrift:      correctsOnlyDrift(p),
 		Lines:          listLines(p),
 		Kept:           p.Plan.Kept,
@@ -176,6 +177,9 @@ func listBlockers(planned Planned) []string {
 	var blockers []string
 	if why := planned.MissingConfirmation(); why.IsSet() {
 		blockers = append(blockers, why.Cause())
+	}
+	if wait := planned.Rotation.Wait; planned.Rotation.IsApproved && wait.NeedsPerson() {
+		blockers = append(blockers, wait.String())
 	}
 	if why := planned.Cluster.Policy.Paused; why != "" {
 		blockers = append(blockers, "the cluster is paused: "+why)

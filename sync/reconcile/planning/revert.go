@@ -36,7 +36,8 @@ func (p Planned) revertsManifests() bool {
 
 // mayRevert reports whether there is an unfinished rollout, and no operation of higher precedence.
 func (p Planned) mayRevert() bool {
-	return p.Drift != nil && p.Drift.Unfinished && !p.Restore.IsActive() && !p.Cluster.Policy.Stopped && !p.Stopped()
+	isPreempted := p.Restore.IsActive() || p.Cluster.Policy.Stopped || p.Stopped() || p.Rotation.Write.IsSet()
+	return p.Drift != nil && p.Drift.Unfinished && !isPreempted
 }
 
 // RevertPart returns the part of the plan that undoes an unfinished rollout, if there is any.

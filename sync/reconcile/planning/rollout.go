@@ -25,7 +25,7 @@ const defaultReadyDuration = 5 * time.Minute
 // describeRollout describes how the plan replaces instances, and estimates how long that takes. If the control plane was not
 // observed, it assumes the etcd members that the manifests describe.
 func describeRollout(planned Planned) render.Rollout {
-	planned = planned.withAddonRolls()
+	planned = planned.withLaterRolls()
 	seen := planned.ControlPlane
 	out := render.Rollout{UpgradeStep: planned.Plan.UpgradeStep}
 	_, out.VolumesLost = topology.CountLostVolumes(planned.State.Topology, "main")

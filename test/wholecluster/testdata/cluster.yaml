@@ -7,6 +7,9 @@ metadata:
     {{- if .Paused}}
     quorate.dev/paused: kops is at work
     {{- end}}
+    {{- with .RotateKeys}}
+    quorate.dev/rotate-keys: "{{.}}"
+    {{- end}}
     {{- with .Drift}}
     quorate.dev/drift: {{.}}
     {{- end}}
