@@ -119,6 +119,7 @@ func TestAnnotationsAreClassified(t *testing.T) {
 	for want, after := range map[string]manifest.Set{
 		"": with("paused", "now"),
 		"code on nodes: quorate.dev/follow-image is set to true":                          with("follow-image", "true"),
+		"authentication: quorate.dev/rotate-keys is added":                                with("rotate-keys", "2027-01"),
 		"enforcement: quorate.dev/drift-schedule is set to 0 0 29 2 *":                    with("drift-schedule", "0 0 29 2 *"),
 		"enforcement: quorate.dev/remove-unmanaged is set to autoscaling-group/*":         with("remove-unmanaged", "autoscaling-group/*"),
 		"enforcement: quorate.dev/lifecycle-overrides is set to IAMRole=Ignore, b=Ignore": with("lifecycle-overrides", "IAMRole=Ignore, b=Ignore"),

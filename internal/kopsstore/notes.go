@@ -55,7 +55,7 @@ func (b *Buckets) OpenUnrestricted(ctx context.Context, url string) (Notes, erro
 		return nil, err
 	}
 
-	prefix := strings.TrimPrefix(path.Clean(folder), "/")
+	prefix := strings.TrimPrefix(path.Clean("/"+folder), "/") // empty for the root of a bucket
 	return bucketNotes{bucket{client: client, name: name, prefix: prefix}}, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -65,5 +66,29 @@ func TestNoteWriteRequiresCurrentETag(t *testing.T) {
 	}
 	if names, err := kopsstore.Clusters(t.Context(), store); len(names) != 2 || err != nil {
 		t.Errorf("Clusters = %v, %v; want 2, because notes must not appear as a cluster", names, err)
+	}
+}
+
+func TestUnrestrictedStoreWritesToTheRootOfABucket(t *testing.T) {
+	folder, _ := createBucketStore(t)
+	name, _, _ := strings.Cut(strings.TrimPrefix(folder, "s3://"), "/")
+	buckets := kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
+		return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }, External: true})
+	})
+
+	root, err := buckets.OpenUnrestricted(t.Context(), "s3://"+name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := root.Put(t.Context(), "folder/file", []byte("text"), ""); err != nil {
+		t.Fatal(err)
+	}
+
+	store, err := buckets.Open(t.Context(), "s3://"+name+"/folder")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := store.Stat(t.Context(), "file"); err != nil {
+		t.Errorf("the file is not in its folder: %v", err)
 	}
 }

@@ -237,7 +237,9 @@ func TestKeysRotateByACommit(t *testing.T) {
 
 		base := n.manifest
 		n.annotate("rotate-keys", "2027-01")
-		risks := n.propose(base, n.manifest).Difference.Risks()
+		proposal := n.propose(base, n.manifest)
+		risks := proposal.Difference.Risks()
+		risks[diff.RiskSecurity] = proposal.Live.Plan.Risks()[diff.RiskSecurity] // plainKops renders no manifests to classify
 		for _, risk := range []diff.Risk{diff.RiskSecurity, diff.RiskQuorum, diff.RiskRolling, diff.RiskDestructive} {
 			if risks[risk] == 0 {
 				t.Errorf("the pull request lacks the risk %s: %v", risk, risks)
