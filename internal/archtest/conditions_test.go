@@ -121,6 +121,7 @@ var mayInspectMessages = map[string]string{
 	"actual/discovery/securitygrouprule.go": "only its description says that a rule is for a Service's load balancer",
 	"actual/discovery/launch.go":            "Auto Scaling says only in its description that an activity is a launch",
 	"cmd/quorate/check.go":                  "it does not print the same line twice",
+	"sync/upkeep/upkeep.go":                 "it does not list the same remedy twice",
 	"sync/view/web/buttons.go":              "it asks only whether a user has repeated a pause, whatever its reason",
 	"internal/awsapi/encryption.go":         "S3 says only in its message that a bucket's policy has denied a write",
 	"internal/awscall/errors.go":            "it classifies AWS's errors",

@@ -15,7 +15,7 @@ import (
 func TestAPullRequestCannotChooseTheChannelThatIsRead(t *testing.T) {
 	const own, other = "https://" + channel.Host + "/acme/channel", "https://" + channel.Host + "/mallory/channel"
 	withChannel := func(location string) *desired.Cluster {
-		cluster := sketchtest.Cluster(t, strings.Replace(string(examples.HA), "  kubernetesVersion:", "  channel: "+location+"\n  kubernetesVersion:", 1))
+		cluster := sketchtest.Cluster(t, strings.Replace(string(examples.HA), "channel: stable", "channel: "+location, 1))
 		return &cluster
 	}
 
