@@ -30,7 +30,7 @@ func listAuthorities(keysets map[string]string, used []string) map[string][]time
 	for _, path := range used {
 		// Tokens are verified with the bare public keys of service accounts, which never expire.
 		name := topology.StoreSecret{Path: path}.Keyset()
-		if name == "" || name == serviceAccountKeyset {
+		if name == "" || name == kopskeyset.ServiceAccount {
 			continue
 		}
 
