@@ -10,10 +10,23 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
-// Folders are where a cluster's keysets are: PKI has the private keys, and Parent, the parent of the cluster's folder, their public parts.
+// Folders are where a cluster's keysets are: pki has the private keys, and parent, the parent of the cluster's folder, their public parts.
 type Folders struct {
-	Cluster     string
-	PKI, Parent kopsstore.Notes
+	cluster     string
+	pki, parent kopsstore.Notes
+}
+
+// OpenFolders opens the folders at the two URLs. Only this package can read them.
+func OpenFolders(ctx context.Context, stores *kopsstore.Buckets, cluster, pkiURL, parentURL string) (Folders, error) {
+	var opened []kopsstore.Notes
+	for _, url := range []string{pkiURL, parentURL} {
+		folder, err := stores.OpenUnrestricted(ctx, url)
+		if err != nil {
+			return Folders{}, err
+		}
+		opened = append(opened, folder)
+	}
+	return Folders{cluster: cluster, pki: opened[0], parent: opened[1]}, nil
 }
 
 // Rotate carries out one step of a rotation. edit gets the documents of the keysets that still have the version which the step is for,
@@ -28,7 +41,7 @@ func Rotate(
 	etags := map[string]string{}
 	before := map[string]kopskeyset.State{}
 	for _, name := range write.Keysets() {
-		data, etag, err := folders.PKI.Get(ctx, privatePath(name))
+		data, etag, err := folders.pki.Get(ctx, privatePath(name))
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +72,7 @@ func Rotate(
 			continue
 		}
 
-		etag, err := folders.PKI.Put(ctx, privatePath(name), []byte(edited[name]), etags[name])
+		etag, err := folders.pki.Put(ctx, privatePath(name), []byte(edited[name]), etags[name])
 		if errors.Is(err, fs.ErrExist) {
 			return written, fmt.Errorf("another writer changed the keyset %s meanwhile", name)
 		}
@@ -80,7 +93,7 @@ func privatePath(name string) string { return "private/" + name + "/keyset.yaml"
 func (f Folders) publish(ctx context.Context, name, document, etag string) error {
 	public, err := StripPrivateKeys(document)
 	if err == nil {
-		_, err = f.Parent.Put(ctx, PublicPath(f.Cluster, name, etag), []byte(public), kopsstore.AnyETag)
+		_, err = f.parent.Put(ctx, PublicPath(f.cluster, name, etag), []byte(public), kopsstore.AnyETag)
 	}
 	if err != nil {
 		return fmt.Errorf("publish the public part of %s: %w", name, err)

@@ -34,11 +34,9 @@ func (p *Provider) rotateKeys(ctx context.Context, stores *kopsstore.Buckets, cl
 		return nil, err
 	}
 
-	folders := kopskeys.Folders{Cluster: cluster.Name}
-	if folders.PKI, err = stores.OpenUnrestricted(ctx, topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")); err != nil {
-		return nil, err
-	}
-	if folders.Parent, err = stores.OpenUnrestricted(ctx, topology.ParentFolder(cluster.ConfigBase)); err != nil {
+	pki := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")
+	folders, err := kopskeys.OpenFolders(ctx, stores, cluster.Name, pki, topology.ParentFolder(cluster.ConfigBase))
+	if err != nil {
 		return nil, err
 	}
 
