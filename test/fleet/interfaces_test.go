@@ -56,7 +56,7 @@ func benchmarkInterfaces(b *testing.B, clusters int, out *column) {
 // measurePages requests each page for the clusters in turn, so that with 30 of them no history is served from memory.
 func measurePages(f *Fleet, p *process, ui, size string, out *column) {
 	get := func(path string) []byte {
-		response, err := http.Get(ui + path) //nolint:noctx // the server has timeouts
+		response, err := http.Get(ui + path)
 		check(f.t, err)
 		defer response.Body.Close()
 		body, err := io.ReadAll(response.Body)
