@@ -116,7 +116,12 @@ func (o *planOptions) findApplied(ctx context.Context, cluster desired.Cluster) 
 
 	// The wait keeps the cluster at the AMIs that it runs, even if it follows its images.
 	planned, err := planner.PlanWith(ctx, cluster, planning.Options{ImageWait: condition.Of(condition.ImageUntested, "cluster", cluster.Name)})
-	if err != nil || planned.Drift == nil || !planned.Drift.PreviouslyApplied {
+	if err != nil || planned.Drift == nil {
+		return appliedCluster{}, false
+	}
+
+	// An empty plan does not read whether the manifests were applied before.
+	if !planned.Plan.Empty() && !planned.Drift.PreviouslyApplied {
 		return appliedCluster{}, false
 	}
 
