@@ -3,6 +3,8 @@ package main
 import (
 	"encoding/binary"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -96,6 +98,13 @@ func TestImportFailsIfKopsHasNotCheckedTheManifests(t *testing.T) {
 }
 
 func TestUpgradeKeepsTheEncodingOfAFile(t *testing.T) {
+	// The command must not reach the developer's own account.
+	region := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer region.Close()
+	t.Setenv("AWS_ENDPOINT_URL", region.URL)
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+
 	versionLine := regexp.MustCompile(`kubernetesVersion: .*`)
 	cluster := regexp.MustCompile(`channel: .*`).ReplaceAllString(string(examples.HA), "channel: none")
 	at := func(version string) string {

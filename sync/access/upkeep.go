@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/upkeep"
 )
@@ -21,7 +25,17 @@ func (x Inspector) UpkeepFacts(ctx context.Context, cluster desired.Cluster) (up
 		return upkeep.Facts{}, explain(err)
 	}
 
-	// Without credentials, kops would run for nothing.
+	// A job may have no credentials on purpose, and the retries of a call would take most of a minute for each cluster.
+	opened, err := x.Provider.clusterClients(ctx, cluster)
+	if err != nil {
+		return upkeep.Facts{}, explain(err)
+	}
+	_, err = opened.reader.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{}, func(o *sts.Options) { o.Retryer = aws.NopRetryer{} })
+	if awscall.IsCredentialsError(err) {
+		return upkeep.Facts{}, explain(err)
+	}
+
+	// Without AWS, kops would run for nothing.
 	if _, err := planner.Identity.Account(ctx); err != nil {
 		return upkeep.Facts{}, explain(err)
 	}
