@@ -12,7 +12,7 @@ import (
 const rotateKeys = "rotate-keys"
 
 // rotationToken matches the word that tells one rotation from another. Every value is stored, so its length is limited.
-var rotationToken = regexp.MustCompile(`^[^\s,]{1,64}$`)
+var rotationToken = regexp.MustCompile(`^[^\s,;]{1,64}$`)
 
 // parseRotation parses TOKEN or TOKEN:KEYSET,KEYSET. It returns the zero request for an empty value.
 func parseRotation(value string) kopskeyset.Request {
@@ -33,11 +33,14 @@ func validateRotation(m manifest, value string) string {
 	named := parseRotation(value).Keysets
 	known := m.listKeysets()
 
+	// A keyset's name without the colon before it would rotate all of them.
+	inToken := slices.IndexFunc(known, func(name string) bool { return strings.Contains(token, name) })
+
 	switch {
 	case !rotationToken.MatchString(token):
 		return `it must begin with one word of up to 64 characters; write "2027-01" for all keysets, or "2027-01:kubernetes-ca" for one`
-	case slices.Contains(known, token): // it would rotate all of them
-		return fmt.Sprintf("%q is a keyset, and a word must come first; write %q", token, "2027-01:"+token)
+	case inToken >= 0:
+		return fmt.Sprintf("%q is a keyset, and a word and a colon must come first; write %q", known[inToken], "2027-01:"+known[inToken])
 	case hasList && len(named) == 0:
 		return "no keyset follows the colon; name one, or remove the colon to rotate all"
 	}

@@ -18,6 +18,8 @@ func TestRotateKeys(t *testing.T) {
 		{value: "two words", problem: "one word"},
 		{value: ":kubernetes-ca", problem: "one word"},
 		{value: "kubernetes-ca", problem: `write "2027-01:kubernetes-ca"`},
+		{value: "2027-02;kubernetes-ca", problem: "one word"},
+		{value: "2027-02/kubernetes-ca", problem: `write "2027-01:kubernetes-ca"`},
 		{value: "a:", problem: "no keyset follows"},
 		{value: "a:kubernets-ca", problem: "did you mean kubernetes-ca"},
 		{value: "a:etcd-clients-ca-cilium", problem: "is not a keyset of this cluster"},

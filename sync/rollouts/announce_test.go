@@ -74,6 +74,13 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 			want: []string{"image starts", "resume succeeded, 2 of 2 instances replaced"},
 		},
 		{
+			name: "a confirmed step of a key rotation starts",
+			steps: []step{{branch{image, pause}, modified(half, func(r *reconcile.Result) {
+				r.Planned.Plan.RecordRotation(diff.KeyRotation{Step: "promote", Keysets: []string{"kubernetes-ca"}}, nil)
+			})}},
+			want: []string{"image starts", "pause starts"},
+		},
+		{
 			name: "a node that is finished during a pause counts",
 			steps: []step{
 				{branch{image, pause}, paused},

@@ -49,6 +49,7 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 	record.setRange(listCommits())
 	if !hasWork {
 		record.inheritFrom(last, render.Plan{}, s.Stages)
+		record.continueFrom(last)
 		return record, true
 	}
 
@@ -59,6 +60,12 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 	record.Removes = change.OnlyRemoves
 	if maintenance && change.CorrectsDrift {
 		record.Change = shortenText("correct drift: " + record.Change)
+	}
+	record.continueFrom(last)
+
+	// The commit that confirms a step of a key rotation changes no spec, and yet begins another rollout.
+	if plan.Rotation.IsSet() && record.Change != record.Earlier.Change {
+		record.Earlier.HasAllChanges = false
 	}
 	return record, true
 }

@@ -113,7 +113,6 @@ func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time
 	}
 
 	if record, needed := newRecord(target, current, last, listCommits, now); needed {
-		record.continueFrom(last)
 		change(&record)
 		t.add(record)
 	}

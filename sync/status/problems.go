@@ -56,6 +56,8 @@ func (p problem) key() string {
 		return string(sourceHalt) + " " + retryID
 	case p.why.Is(condition.AuthorityRetires):
 		p.why.MessageID = condition.AuthorityExpires // the start of the rotation neither ends the problem nor is a new one
+	case p.why.Is(condition.RotationUnconfirmed):
+		subject = fmt.Sprint(p.why.Args["step"]) // a small cluster asks for distrust before the wait for promote counts as over
 	case p.why.Is(condition.ManifestInvalid):
 		subject = p.why.Cause() // a different mistake in the manifests is a different problem
 	case p.why.Is(condition.AccessDenied):
