@@ -31,7 +31,7 @@ func (x Inspector) UpkeepFacts(ctx context.Context, cluster desired.Cluster) (up
 		return upkeep.Facts{}, explain(err)
 	}
 	_, err = opened.reader.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{}, func(o *sts.Options) { o.Retryer = aws.NopRetryer{} })
-	if awscall.IsCredentialsError(err) {
+	if err != nil && awscall.IsCredentialsError(err) {
 		return upkeep.Facts{}, explain(err)
 	}
 
