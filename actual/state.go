@@ -223,6 +223,14 @@ type AMI struct {
 	Image string
 }
 
+// FullName returns the AMI as OWNER/NAME, which spec.image accepts. It returns "" for an AMI that AWS no longer describes.
+func (a AMI) FullName() string {
+	if a.Name == "" {
+		return ""
+	}
+	return a.Owner + "/" + a.Name
+}
+
 // Kinds that only appear as leftovers of a cluster that is being deleted. A leftover is a resource that is associated with the
 // cluster, but that Quorate only reports and never changes.
 const (

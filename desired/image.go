@@ -78,6 +78,8 @@ type ResolvedImage struct {
 	AMI string
 	// Image is the value of [topology.LaunchTemplate.Image]: a name that resolves to the AMI today, or else the AMI's id.
 	Image string
+	// AMIName is the value of [topology.LaunchTemplate.AMIName].
+	AMIName string
 }
 
 // WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.WithTopology].

@@ -57,6 +57,7 @@ func (c Cluster) customizeResource(r topology.Resource) topology.Resource {
 		for _, image := range c.images {
 			if image.Template == typed.Ref() {
 				typed.Image = cmp.Or(image.Image, typed.Image)
+				typed.AMIName = image.AMIName
 			}
 		}
 		return typed

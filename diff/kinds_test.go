@@ -22,6 +22,7 @@ var uncompared = map[string]string{
 	"Name":                               "identifies the resource; a different name means a different resource",
 	"Ownership":                          "decides whether Quorate manages the resource",
 	"OIDCProvider.Issuer":                "identifies the resource",
+	"LaunchTemplate.AMIName":             "derived from the image",
 	"KeyPair.PublicKey":                  "the key's fingerprint is part of the name",
 	"LoadBalancer.AWSName":               "the Name tag identifies the load balancer; its AWS name cannot change",
 	"ClassicELB.AWSName":                 "the Name tag identifies the load balancer; its AWS name cannot change",

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/topology"
@@ -202,6 +203,7 @@ func (o *discovery) convertTemplateVersion(name string, version ec2types.LaunchT
 	content := topology.LaunchTemplate{
 		Name:               name,
 		Image:              o.imageName(name, aws.ToString(data.ImageId)),
+		AMIName:            actual.AMI{Owner: aws.ToString(image.OwnerId), Name: aws.ToString(image.Name)}.FullName(),
 		InstanceType:       string(data.InstanceType),
 		KeyPair:            optionalRef(topology.KindKeyPair, aws.ToString(data.KeyName)),
 		InstanceProfile:    optionalRef(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),

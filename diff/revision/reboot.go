@@ -64,6 +64,12 @@ func FindRebootLoss(template topology.LaunchTemplate, files []topology.BootFile)
 		return "whatever nodeup sets up at each boot"
 	}
 
+	// A group is pinned to an ID as soon as its image's name resolves to a newer AMI. Its labels would then replace its nodes.
+	image := template.Image
+	if strings.HasPrefix(image, "ami-") {
+		image = template.AMIName
+	}
+
 	switch {
 	case servesAPI(files[i]): // on these nodes, nodeup signs the certificates itself
 		return "the renewal of its certificates"
@@ -75,11 +81,11 @@ func FindRebootLoss(template topology.LaunchTemplate, files []topology.BootFile)
 		return "its fileAssets in temporary directories"
 	case config.networkMayNeedModule():
 		return "the kernel module that nodeup loads for its network plugin"
-	case imageWithoutModules.MatchString(template.Image):
+	case imageWithoutModules.MatchString(image):
 		return "the kernel modules that nodeup loads on its distribution"
-	case config.UsesNoneDNS && imageThatResetsHosts.MatchString(template.Image): // EtcHostsBuilder
+	case config.UsesNoneDNS && imageThatResetsHosts.MatchString(image): // EtcHostsBuilder
 		return "the API's address in /etc/hosts"
-	case !vendorImage.MatchString(template.Image):
+	case !vendorImage.MatchString(image):
 		return "whatever needs nodeup on an image that Quorate does not know"
 	}
 	return ""

@@ -19,6 +19,8 @@ func TestFindRebootLoss(t *testing.T) {
 	for name, tc := range map[string]struct {
 		config string
 		image  string
+		// amiName is what AWS says of the image.
+		amiName string
 		// role is the folder of the configuration.
 		role string
 		// want is a part of the loss, or empty if there is none.
@@ -125,6 +127,23 @@ func TestFindRebootLoss(t *testing.T) {
 			image:  "ami-0123456789abcdef0",
 			want:   "image",
 		},
+		"a group that is pinned to Canonical's AMI loses nothing": {
+			config:  cilium,
+			image:   "ami-0123456789abcdef0",
+			amiName: "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001",
+		},
+		"one that is pinned to Rocky 9 loses its modules": {
+			config:  cilium,
+			image:   "ami-0123456789abcdef0",
+			amiName: "792107900819/Rocky-9-EC2-Base-9.6-20250531.0.x86_64",
+			want:    "kernel modules",
+		},
+		"one that is pinned to the user's own copy of Ubuntu may need nodeup": {
+			config:  cilium,
+			image:   "ami-0123456789abcdef0",
+			amiName: "123456789012/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001",
+			want:    "image",
+		},
 		"Canonical's parameter names a known image": {
 			config: cilium,
 			image:  "ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id",
@@ -137,7 +156,9 @@ func TestFindRebootLoss(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			files := []topology.BootFile{{Path: "igconfig/" + cmp.Or(tc.role, "node") + "/a/nodeupconfig.yaml", Content: tc.config}}
 
-			got := revision.FindRebootLoss(topology.LaunchTemplate{Image: cmp.Or(tc.image, "ubuntu/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001")}, files)
+			image := cmp.Or(tc.image, "ubuntu/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001")
+
+			got := revision.FindRebootLoss(topology.LaunchTemplate{Image: image, AMIName: tc.amiName}, files)
 
 			if tc.want == "" && got != "" {
 				t.Errorf("findRebootLoss() = %q, want no loss", got)

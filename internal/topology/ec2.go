@@ -18,7 +18,10 @@ type LaunchTemplate struct {
 	Name string `json:"name"`
 	// Image is the image name or AMI ID from the manifest. For a template that was read from AWS, the AMI is translated back to
 	// the manifest's name for it.
-	Image        string `json:"image"`
+	Image string `json:"image"`
+	// AMIName is the AMI as OWNER/NAME, or empty if AWS has not described it. It tells which distribution an Image is that is only an
+	// ID. It is not stored, and is no part of a digest.
+	AMIName      string `json:"-"`
 	InstanceType string `json:"instanceType"`
 
 	// KeyPair and InstanceProfile are zero when there is none.

@@ -49,6 +49,10 @@ func checkStableFields(t *testing.T, of reflect.Type) {
 	}
 
 	for declared := range of.Fields() {
+		if declared.Tag.Get("json") == "-" {
+			continue // it is never stored
+		}
+
 		i := slices.IndexFunc(fields, func(f stableField) bool { return slices.Equal(f.index, declared.Index) })
 		if i < 0 {
 			t.Errorf(`%s.%s needs a tag default:"…" with its value in existing clusters; see StableJSON`, of, declared.Name)

@@ -21,7 +21,7 @@ const longestWait = 35
 // generate draws a history. One world in five with a single cluster has Karpenter, and one in twenty of the others rotates its keys.
 func generate(seed int) history {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
-	h := drawHistory(random).withoutPinnedLabels()
+	h := drawHistory(random)
 	if (len(h.clusterNames()) == 1 && random.IntN(5) == 0) || *alwaysKarpenter {
 		return h.withKarpenter(random)
 	}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/sim/awssim"
@@ -36,21 +35,6 @@ type imageRecord struct {
 	published   int
 	// ranSince has the time at which a node first worked with each AMI.
 	ranSince map[string]time.Time
-}
-
-// withoutPinnedLabels changes tags in place of labels, if the history has the trait floating. A group that is pinned to an AMI's ID is
-// rolled for a label, as the manual says, and the rules know only labels that change in place.
-func (h history) withoutPinnedLabels() history {
-	if !slices.Contains(h, "with=floating") {
-		return h
-	}
-
-	toTags := strings.NewReplacer("bad-label", "change-tag", "-label", "-tag")
-	replaced := slices.Clone(h)
-	for i, word := range replaced {
-		replaced[i] = toTags.Replace(word)
-	}
-	return replaced
 }
 
 func floatImages(s *spec) { s.edit("all", func(g *groupSpec) { g.Node.Image = floatingImage }) }

@@ -32,3 +32,26 @@ func TestAPlanNamesTheDefaultImageOfANewGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanNamesTheAMIThatAWildcardMovesAGroupTo(t *testing.T) {
+	const wildcard = "ubuntu/noble-*"
+	for inTemplate, want := range map[string]string{
+		"ami-old": "it gets ami-new, to which ubuntu/noble-* now resolves",
+		wildcard:  "",
+	} {
+		template := topology.LaunchTemplate{Name: "nodes", Image: inTemplate}
+		have, err := topology.New(template)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		image := Image{
+			ImageRequest: desired.ImageRequest{Template: template.Ref(), Name: wildcard},
+			Pin:          desired.ImagePin{AMI: "ami-new"},
+			Latest:       "ami-new",
+		}
+		if got := image.describeChoice(have); got != want {
+			t.Errorf("with %s in the template, the note is %q, want %q", inTemplate, got, want)
+		}
+	}
+}

@@ -51,7 +51,8 @@ func (image Image) nameOf(ami string, observed actual.State) string {
 
 // describeChoice explains a choice of image that the manifests do not show. It returns "" if there is nothing to explain.
 func (image Image) describeChoice(have topology.Topology) string {
-	_, hasTemplate := have.Get(image.Template)
+	template, hasTemplate := topology.Find[topology.LaunchTemplate](have, image.Template)
+	isFloating := desired.IsFloatingImage(image.Name)
 	promotion := image.Promotion
 	switch {
 	case image.Deregistered:
@@ -73,6 +74,8 @@ func (image Image) describeChoice(have topology.Topology) string {
 			image.Pin.AMI, image.Latest)
 	case image.Default && !hasTemplate:
 		return "its group names no image, and gets kops's default: " + image.Name
+	case isFloating && hasTemplate && template.Image != image.Name && image.Latest != "": // the diff shows only the name
+		return "it gets " + image.Latest + ", to which " + image.Name + " now resolves"
 	case image.Latest == "" && image.Pin.AMI != "" && !image.Default:
 		return "it is pinned to " + image.Pin.AMI + ", which still exists; " + image.Name + " no longer resolves to any image"
 	}
@@ -91,6 +94,7 @@ func (images Images) Pinned(observed actual.State) []desired.ResolvedImage {
 			ImageRequest: image.ImageRequest,
 			AMI:          image.Pin.AMI,
 			Image:        image.nameOf(image.Pin.AMI, observed),
+			AMIName:      observed.Facts.AMIs[image.Pin.AMI].FullName(),
 		})
 	}
 	return pinned
