@@ -17,7 +17,7 @@ const (
 	sourceDrift     source = "drift"     // the comparison of AWS with the applied manifests
 	sourceHalt      source = "halt"      // a rollout that has halted
 	sourceStep      source = "step"      // a step or a repair that waits
-	sourceAge       source = "age"       // the launch times of the instances, and the certificates of the CAs
+	sourceAge       source = "age"       // the launch times of the instances, and the keysets
 )
 
 // A problem is something in a status that a person must know about, apart from the cluster's health.
@@ -98,6 +98,8 @@ func (s Status) listProblems() []problem {
 	for _, c := range s.Notices {
 		switch {
 		case c.Code == condition.CodeCertificatesExpire, c.Code == condition.CodeAuthorityExpires:
+			problems = append(problems, problem{kind: EventWarning, source: sourceAge, why: c})
+		case c.Is(condition.RotationLeftOpen): // a key that was to be replaced stays trusted, and no commit fails for it
 			problems = append(problems, problem{kind: EventWarning, source: sourceAge, why: c})
 		case c.Is(condition.DocumentDamaged, condition.AnnotationDamaged):
 			problems = append(problems, problem{kind: EventWarning, source: sourceStep, why: c})

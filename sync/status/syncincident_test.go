@@ -106,6 +106,13 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 			},
 			want: []string{"0 warning kubernetes-ca", "1200 recovered kubernetes-ca"},
 		},
+		"a rotation that no commit asks for is notified once": {
+			periods: []period{
+				{Build(Input{Health: health.Report{State: health.Healthy}, Rotation: Rotation{Wait: about(condition.RotationLeftOpen, "promote")}}), 600},
+				{Build(Input{}), 30},
+			},
+			want: []string{"0 warning promote", "600 recovered promote"},
+		},
 		"a failure to read the instances renews no certificate": {
 			periods: []period{{warnedOf(condition.CertificatesExpire, "nodes"), 60}, {expired, 600}, {warnedOf(condition.CertificatesExpire, "nodes"), 60}},
 			want:    []string{"0 warning nodes", "120 failed a", "660 recovered a"},

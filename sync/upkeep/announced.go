@@ -26,7 +26,7 @@ func (a Announced) Next(report Report) (news Report, _ Announced) {
 		}
 
 		for _, item := range items.Due() {
-			if next.add(item, a) && !item.Requested {
+			if next.add(item, a) {
 				news = append(news, item)
 			}
 		}
@@ -35,6 +35,9 @@ func (a Announced) Next(report Report) (news Report, _ Announced) {
 }
 
 // add records an item, with what was announced earlier for its subjects. It reports whether any of that is new.
+//
+// An item that a commit has asked for is neither news nor recorded. Prod's refresh may end on staging's AMI while a newer one exists,
+// and nobody would hear of that one if it counted as announced.
 func (a Announced) add(item Item, earlier Announced) (isNew bool) {
 	// The target of a deprecation comes from the channel, and comes and goes with it.
 	value := string(item.State) + " " + item.Target
@@ -48,10 +51,10 @@ func (a Announced) add(item Item, earlier Announced) (isNew bool) {
 	}
 	for _, subject := range subjects {
 		key := string(item.Kind) + " " + subject
-		if a[key] == nil {
+		if a[key] == nil && earlier[key] != nil {
 			a[key] = earlier[key]
 		}
-		if !slices.Contains(a[key], value) {
+		if !item.Requested && !slices.Contains(a[key], value) {
 			// A group may stay due for years, with a new AMI each day. Kubernetes can be due and deprecated at once.
 			others := slices.DeleteFunc(slices.Clone(a[key]), func(told string) bool { return strings.HasPrefix(told, string(item.State)+" ") })
 			a[key] = append(others, value)

@@ -315,6 +315,8 @@ func TestEachItemIsAnnouncedOnce(t *testing.T) {
 		{"a newer target", func(f *Facts) { f.Groups[0].Newer = "ami-3" }, "due: image of nodes"},
 		{"an AMI in between is taken", func(f *Facts) { f.Groups[0].AMI = "ami-2" }, ""},
 		{"a followed image", func(f *Facts) { f.Groups[0].Follows, f.Groups[0].Newer = true, "ami-4" }, ""},
+		{"a newer one during a refresh", func(f *Facts) { f.Groups[0].Follows, f.RefreshWaits, f.Groups[0].Newer = false, true, "ami-5" }, ""},
+		{"the refresh ends on an older one", func(f *Facts) { f.RefreshWaits, f.Groups[0].AMI = false, "ami-4" }, "due: image of nodes"},
 		{"the patch release is taken", func(f *Facts) { f.Kubernetes = "1.31.14" }, ""},
 		{"the next version is deprecated too", func(f *Facts) { f.Kubernetes = "1.32.13" }, "deprecated: Kubernetes"},
 		{"it is current", func(f *Facts) { f.Kubernetes, f.Groups = "1.34.8", nil }, ""},
