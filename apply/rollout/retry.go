@@ -35,8 +35,10 @@ func replaceFailedControlPlaneNode(group input.ControlPlaneGroup) action.Remedia
 		return action.Remediation{}
 	}
 
-	hasOtherCause := len(group.Problems) > 0 && (group.WaitsToJoin || group.HasExternalFault() || group.IsUnobservable())
-	neverJoined := len(group.Problems) > 0 && !instance.HasReadyAfterTag
+	isFailing := len(group.Problems) > 0
+	mayBeInnocent := group.WaitsToJoin || group.HasExternalFault() || group.IsUnobservable()
+	hasOtherCause := isFailing && mayBeInnocent
+	neverJoined := isFailing && !instance.HasReadyAfterTag
 	if hasOtherCause || (!neverJoined && instance.ID != group.Health.Instance) {
 		return action.Remediation{}
 	}

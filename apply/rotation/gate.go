@@ -56,7 +56,7 @@ func waitFor(step kopskeyset.Step, event string) condition.Condition {
 	return condition.Of(condition.RotationWaits, "step", step, "event", event)
 }
 
-func block(step kopskeyset.Step, why, remedy string) condition.Condition {
+func describeBlock(step kopskeyset.Step, why, remedy string) condition.Condition {
 	return condition.Of(condition.RotationBlocked, "step", step, "why", why, "remedy", remedy)
 }
 
@@ -70,29 +70,29 @@ func checkNodes(in Cluster, step kopskeyset.Step, keysets []kopskeyset.State) co
 
 	switch {
 	case in.Stopped:
-		return block(step, "the cluster is stopped", "start it")
+		return describeBlock(step, "the cluster is stopped", "start it")
 	case in.Restoring:
 		return waitFor(step, "etcd is restored")
 	case slices.ContainsFunc(in.Plan.Changes, isMoreThanRoutine), slices.ContainsFunc(keysets, isUnread), in.Plan.UpgradeContinues():
 		return waitFor(step, "the plan is applied")
 	case len(in.Plan.Blocked) > 0:
-		return block(step, in.Plan.Blocked[0].Cause(), in.Plan.Blocked[0].Remedy())
+		return describeBlock(step, in.Plan.Blocked[0].Cause(), in.Plan.Blocked[0].Remedy())
 	}
 
 	for _, keyset := range keysets {
 		if keyset.Modified.IsZero() {
-			return block(step, "the state store has "+keyset.Name+" under a name from before kops 1.22", "run kops create keypair "+keyset.Name)
+			return describeBlock(step, "the state store has "+keyset.Name+" under a name from before kops 1.22", "run kops create keypair "+keyset.Name)
 		}
 	}
 
 	// The plan is empty without these, whatever they have booted with.
 	if i := slices.IndexFunc(in.Reported, carriesKeys); i >= 0 {
-		return block(step, "the drift of "+in.Reported[i].Ref.String()+" is only reported", "confirm its correction")
+		return describeBlock(step, "the drift of "+in.Reported[i].Ref.String()+" is only reported", "confirm its correction")
 	}
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
 		if len(in.Plan.Held[group.Ref()]) > 0 && rotation.Reaches(group.Role) {
 			held := in.Plan.HeldNotice()
-			return block(step, held.Cause(), held.Remedy()).WithActor(condition.Author)
+			return describeBlock(step, held.Cause(), held.Remedy()).WithActor(condition.Author)
 		}
 	}
 	if wait := checkOtherNodes(in, step, rotation, keysets); wait.IsSet() {
@@ -153,7 +153,7 @@ func checkOtherNodes(in Cluster, step kopskeyset.Step, rotation diff.KeyRotation
 				ungrouped = append(ungrouped, instance.ID)
 			}
 		case !isKeptCurrent(in, instance):
-			return block(step, "Quorate does not update "+instance.Owner().String()+", and its nodes may lack the keys",
+			return describeBlock(step, "Quorate does not update "+instance.Owner().String()+", and its nodes may lack the keys",
 				"let the manifests manage the group, or remove it").WithActor(condition.Author)
 		}
 	}
@@ -165,7 +165,7 @@ func checkOtherNodes(in Cluster, step kopskeyset.Step, rotation diff.KeyRotation
 	case in.At.Sub(written) < karpenterPatience:
 		return waitFor(step, "Karpenter has replaced its outdated nodes: "+nodes)
 	}
-	return block(step, "outdated nodes are left to Karpenter: "+nodes,
+	return describeBlock(step, "outdated nodes are left to Karpenter: "+nodes,
 		"see why with kubectl describe nodeclaims, or replace them with kubectl delete node")
 }
 
@@ -204,7 +204,7 @@ func checkLive(in Cluster, step kopskeyset.Step, keysets []kopskeyset.State) con
 
 	// Quorate would lose the API halfway through the control plane, and could neither finish nor roll back.
 	if slices.ContainsFunc(keysets, func(keyset kopskeyset.State) bool { return in.Live.Kubeconfig.isCutOff(step, keyset) }) {
-		return block(step, "Quorate's own --kubeconfig would stop working",
+		return describeBlock(step, "Quorate's own --kubeconfig would stop working",
 			"renew it with kops export kubeconfig "+in.Plan.Cluster+" --admin, or use --keys-from-state in its place")
 	}
 	return condition.Condition{}

@@ -51,7 +51,7 @@ type Decision struct {
 
 // Next returns the write that is due and the record to save before it, or what the next step waits for.
 func Next(in Input, record kopskeyset.Record) Decision {
-	decision := accept(in, record)
+	decision := acceptRequest(in, record)
 	interrupted := record.Writing
 
 	// Every node had the last step when this one began. If the keysets that it has reached were rolled out first, the others would
@@ -94,7 +94,7 @@ func Next(in Input, record kopskeyset.Record) Decision {
 // HasStep reports whether [Next] may find a step. If not, it needs nothing of the cluster but its keysets.
 func HasStep(in Input, record kopskeyset.Record) bool {
 	_, open := findOpenStep(in.Keysets)
-	return len(open) > 0 || len(accept(in, record).Record.Retires) > 0
+	return len(open) > 0 || len(acceptRequest(in, record).Record.Retires) > 0
 }
 
 // decideStep completes a decision that has a step.
@@ -139,8 +139,8 @@ func decideStep(in Input, decision Decision, keysets []kopskeyset.State, interru
 // may have leaked with the key that the request is meant to replace.
 const maxStagedAge = 30 * 24 * time.Hour
 
-// accept returns the decision with the record that follows from the request.
-func accept(in Input, record kopskeyset.Record) Decision {
+// acceptRequest returns the decision with the record that follows from the request.
+func acceptRequest(in Input, record kopskeyset.Record) Decision {
 	value := in.Request.Value
 	isOld := value == "" || value == in.Accepted.Value || slices.Contains(record.Seen, value)
 	isNew := !isOld && !in.IsFirst
@@ -191,12 +191,12 @@ func findStep(keyset kopskeyset.State, retired string) kopskeyset.Step {
 
 // findRequestedStep returns the next step of the rotation that a commit has begun, or no step and the keysets that hide it.
 func findRequestedStep(all []kopskeyset.State, retires map[string]string) (kopskeyset.Step, []kopskeyset.State) {
-	requested := filter(all, func(keyset kopskeyset.State) bool {
+	requested := filterKeysets(all, func(keyset kopskeyset.State) bool {
 		_, isRetired := retires[keyset.Name]
 		return isRetired
 	})
 
-	if unread := filter(requested, func(keyset kopskeyset.State) bool { return keyset.Unpublished || !keyset.IsKnown() }); len(unread) > 0 {
+	if unread := filterKeysets(requested, func(keyset kopskeyset.State) bool { return keyset.Unpublished || !keyset.IsKnown() }); len(unread) > 0 {
 		return "", unread
 	}
 	return findEarliest(requested, func(keyset kopskeyset.State) kopskeyset.Step { return findStep(keyset, retires[keyset.Name]) })
@@ -204,18 +204,18 @@ func findRequestedStep(all []kopskeyset.State, retires map[string]string) (kopsk
 
 // findOpenStep is [findRequestedStep] for a rotation that no commit asks for. It never adds a key.
 func findOpenStep(all []kopskeyset.State) (kopskeyset.Step, []kopskeyset.State) {
-	if unread := filter(all, func(keyset kopskeyset.State) bool { return !keyset.IsKnown() }); len(unread) > 0 {
+	if unread := filterKeysets(all, func(keyset kopskeyset.State) bool { return !keyset.IsKnown() }); len(unread) > 0 {
 		return "", unread
 	}
 
-	begun := filter(all, func(keyset kopskeyset.State) bool { return keyset.NextStep() != kopskeyset.Add })
+	begun := filterKeysets(all, func(keyset kopskeyset.State) bool { return keyset.NextStep() != kopskeyset.Add })
 	return findEarliest(begun, kopskeyset.State.NextStep)
 }
 
 // findEarliest returns the earliest step that any keyset needs, and those keysets. The others wait, so that they share the later rollouts.
 func findEarliest(all []kopskeyset.State, needs func(kopskeyset.State) kopskeyset.Step) (kopskeyset.Step, []kopskeyset.State) {
 	for _, step := range kopskeyset.Steps {
-		if keysets := filter(all, func(keyset kopskeyset.State) bool { return needs(keyset) == step }); len(keysets) > 0 {
+		if keysets := filterKeysets(all, func(keyset kopskeyset.State) bool { return needs(keyset) == step }); len(keysets) > 0 {
 			return step, keysets
 		}
 	}
@@ -298,7 +298,7 @@ func Request(cluster Cluster, step kopskeyset.Step, keysets []kopskeyset.State) 
 		return kopskeyset.Write{}, wait
 	}
 
-	ready := filter(keysets, func(keyset kopskeyset.State) bool {
+	ready := filterKeysets(keysets, func(keyset kopskeyset.State) bool {
 		isStaged := keyset.Staged.ID != ""
 		return map[kopskeyset.Step]bool{kopskeyset.Add: !isStaged, kopskeyset.Promote: isStaged, kopskeyset.Distrust: len(keyset.Older) > 0}[step]
 	})
@@ -320,7 +320,7 @@ func Carry(write kopskeyset.Write, hasLaterSteps bool) action.Decision {
 	return decision
 }
 
-func filter(keysets []kopskeyset.State, keep func(kopskeyset.State) bool) []kopskeyset.State {
+func filterKeysets(keysets []kopskeyset.State, keep func(kopskeyset.State) bool) []kopskeyset.State {
 	return slices.DeleteFunc(slices.Clone(keysets), func(keyset kopskeyset.State) bool { return !keep(keyset) })
 }
 

@@ -66,7 +66,8 @@ func (p progress) withImages(outcome Outcome, now time.Time) progress {
 		}
 
 		image.Unused = image.Unused && isRolledOut && image.Since.IsZero()
-		if isRolledOut && !image.Unused && image.Since.IsZero() && outcome.UnhealthyReason == "" {
+		isSoaking := isRolledOut && !image.Unused && outcome.UnhealthyReason == ""
+		if isSoaking && image.Since.IsZero() {
 			image.Since = now
 		}
 		current = append(current, image)

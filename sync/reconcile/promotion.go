@@ -19,7 +19,8 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 
 	// During a restore of etcd, the plan lacks the changes that must wait for it. A key rotation that waits for a person gives up its
 	// slot and its admission, so that each of its steps needs a window of its own. Later environments wait for all three.
-	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || (planned.Rotation.IsOwed && !planned.Rotation.Wait.NeedsPerson())
+	isRotating := planned.Rotation.IsOwed && !planned.Rotation.Wait.NeedsPerson()
+	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || isRotating
 	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !hasWorkLeft)
 	problem, isTransient := findHealthProblem(result)
 

@@ -50,7 +50,7 @@ func (r *Recommendation) addRefresh(cluster desired.Cluster, items upkeep.Report
 		last, _ := strconv.Atoi(strings.TrimPrefix(count, "-")) // zero for the first, which has no count
 		value = fmt.Sprintf("%s-%d", value, max(last, 1)+1)
 	}
-	r.annotate(cluster, Field{Annotation: upkeep.RefreshImage}, value)
+	r.addAnnotation(cluster, Field{Annotation: upkeep.RefreshImage}, value)
 }
 
 // addKops moves the cluster to the kops that its channel recommends.
@@ -64,7 +64,7 @@ func (r *Recommendation) addKops(cluster desired.Cluster, item upkeep.Item) {
 	case item.State.IsDue() && !isSupported:
 		r.skip(field, "its channel recommends kops "+item.Target+", which this release of Quorate is not tested with")
 	case item.State.IsDue():
-		r.annotate(cluster, field, item.Target)
+		r.addAnnotation(cluster, field, item.Target)
 	}
 }
 
@@ -92,7 +92,7 @@ func (r *Recommendation) addRotation(cluster desired.Cluster, items upkeep.Repor
 		keysets = append(keysets, item.Subjects...)
 	}
 	slices.Sort(keysets)
-	r.annotate(cluster, field, due[0].Expires.UTC().Format(time.DateOnly)+":"+strings.Join(keysets, ","))
+	r.addAnnotation(cluster, field, due[0].Expires.UTC().Format(time.DateOnly)+":"+strings.Join(keysets, ","))
 }
 
 // addRolls replaces the nodes whose certificates are due. The time is that at which they became due, so it has passed.
@@ -102,13 +102,13 @@ func (r *Recommendation) addRolls(cluster desired.Cluster, items upkeep.Report) 
 		isInManifests := slices.ContainsFunc(cluster.WrittenImages(), func(w desired.WrittenImage) bool { return w.InstanceGroup == group })
 		if isInManifests && !item.Requested {
 			dueSince := item.Expires.Add(-upkeep.NodeNotice.Due)
-			r.annotate(cluster, Field{InstanceGroup: group, Annotation: upkeep.RollAt}, dueSince.UTC().Format(time.RFC3339))
+			r.addAnnotation(cluster, Field{InstanceGroup: group, Annotation: upkeep.RollAt}, dueSince.UTC().Format(time.RFC3339))
 		}
 	}
 }
 
-// annotate adds the change of an annotation, unless that has the value already.
-func (r *Recommendation) annotate(cluster desired.Cluster, field Field, value string) {
+// addAnnotation adds the change of an annotation, unless that has the value already.
+func (r *Recommendation) addAnnotation(cluster desired.Cluster, field Field, value string) {
 	field.Cluster = cluster.Name
 	if old := cluster.Annotations()[field.InstanceGroup][field.Annotation]; old != value {
 		r.Changes = append(r.Changes, Change{Field: field, From: old, To: value, file: cluster.File})

@@ -231,7 +231,7 @@ func TestAnAnnotationIsWrittenInTheStyleOfItsDocument(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cluster, editor := open(t, string(examples.HA)+fmt.Sprintf(group, c.before))
 			var result Recommendation
-			result.annotate(cluster, Field{InstanceGroup: "extra", Annotation: upkeep.RefreshImage}, "new")
+			result.addAnnotation(cluster, Field{InstanceGroup: "extra", Annotation: upkeep.RefreshImage}, "new")
 
 			edits := editor.Edit(result.Changes)
 			if len(edits.Files) != 1 {

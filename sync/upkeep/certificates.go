@@ -53,7 +53,7 @@ func (f Facts) assessAuthorities() []Item {
 	}
 
 	slices.SortStableFunc(items, func(a, b Item) int { return a.Expires.Compare(b.Expires) })
-	items = merge(items, func(a, b Item) bool {
+	items = mergeItems(items, func(a, b Item) bool {
 		isSameDay := formatDate(a.Expires) == formatDate(b.Expires)
 		return isSameDay && a.Requested == b.Requested
 	})
@@ -83,7 +83,7 @@ func (f Facts) assessNodes() []Item {
 		items = append(items, f.assessNode(oldest))
 	}
 
-	items = merge(items, func(a, b Item) bool { return a.State == Current && b.State == Current && a.ServesAPI == b.ServesAPI })
+	items = mergeItems(items, func(a, b Item) bool { return a.State == Current && b.State == Current && a.ServesAPI == b.ServesAPI })
 	for _, item := range items {
 		slices.Sort(item.Subjects)
 	}

@@ -19,8 +19,10 @@ func (f Facts) assessImages() []Item {
 	for _, group := range f.Groups {
 		items = append(items, f.assessImage(group))
 	}
-	items = merge(items, func(a, b Item) bool {
-		return a.Current == b.Current && a.Target == b.Target && a.State == b.State && a.Why.Is(b.Why.MessageID) && a.Requested == b.Requested
+	items = mergeItems(items, func(a, b Item) bool {
+		hasSameImages := a.Current == b.Current && a.Target == b.Target
+		hasSameVerdict := a.State == b.State && a.Why.Is(b.Why.MessageID) && a.Requested == b.Requested
+		return hasSameImages && hasSameVerdict
 	})
 
 	// The conditions name all groups of their item.
@@ -48,7 +50,8 @@ func (f Facts) assessImage(group Group) Item {
 	if !channel.IsImageName(recommended) {
 		recommended = ""
 	}
-	if isStock && recommended != "" && recommended != group.Image && !channel.IsOlderImage(recommended, group.Image) {
+	recommendsOther := recommended != "" && recommended != group.Image
+	if isStock && recommendsOther && !channel.IsOlderImage(recommended, group.Image) {
 		item.State, item.Target = Due, recommended
 		item.Why = condition.Of(condition.ImageRecommended, "image", recommended, "groups", group.InstanceGroup)
 		return item

@@ -212,8 +212,8 @@ func (r Report) Expiries() map[string]time.Time {
 	return expiries
 }
 
-// merge joins the items that differ only in their subjects, so that a report of a hundred groups stays short.
-func merge(items []Item, isAlike func(a, b Item) bool) (merged []Item) {
+// mergeItems joins the items that differ only in their subjects, so that a report of a hundred groups stays short.
+func mergeItems(items []Item, isAlike func(a, b Item) bool) (merged []Item) {
 	for _, item := range items {
 		at := slices.IndexFunc(merged, func(other Item) bool { return isAlike(other, item) })
 		if at < 0 {

@@ -161,7 +161,7 @@ func (p imagePinner) decidePins(requests []desired.ImageRequest) Images {
 		case action == shareAMI:
 			undecided = append(undecided, i)
 		case action == followImage:
-			p.follow(&image)
+			p.takeNewer(&image)
 		case image.Outdated():
 			image.Promotion.Behind = p.findBehind(image)
 		}

@@ -44,7 +44,8 @@ func (p imagePinner) takeTested(image *Image) {
 	promotion := &image.Promotion
 
 	// Such a name is the same image wherever it resolves, so the soak of the commit covers it.
-	isExact := !image.Default && !desired.IsFloatingImage(image.Name) && (isID(image.Name) || strings.Contains(image.Name, "/"))
+	namesOwner := isID(image.Name) || strings.Contains(image.Name, "/")
+	isExact := namesOwner && !image.Default && !desired.IsFloatingImage(image.Name)
 
 	switch {
 	case source.Cluster == "":
@@ -63,16 +64,16 @@ func (p imagePinner) takeTested(image *Image) {
 		promotion.explanation = fmt.Sprintf("%s has %s, which is not available here; only an override of the wait gives it the untested %s",
 			source.Cluster, promotion.unobserved, p.formatAMI(image.Latest))
 	default:
-		p.promote(image, source, tested)
+		p.pinToSource(image, source, tested)
 		if isCovered := isExact && tested == image.Latest; !isCovered && tested != pinned {
 			promotion.Wait = source.Wait
 		}
 	}
 }
 
-// follow gives a group with quorate.dev/follow-image a newer AMI, if the earlier environments have soaked one, or do not use its
+// takeNewer gives a group with quorate.dev/follow-image a newer AMI, if the earlier environments have soaked one, or do not use its
 // image. No commit has asked for it, so nothing waits if they have not: the group keeps its pin.
-func (p imagePinner) follow(image *Image) {
+func (p imagePinner) takeNewer(image *Image) {
 	pinned := p.describeAMI(image.Pin.AMI)
 	source := p.earlier.FindImage(image.Use, pinned)
 	tested := p.findAMI(source.Image)
@@ -101,7 +102,7 @@ func (p imagePinner) follow(image *Image) {
 		image.Promotion.Withheld = p.describeUnavailable(source)
 		return
 	default:
-		p.promote(image, source, tested)
+		p.pinToSource(image, source, tested)
 	}
 
 	image.Follows = true
@@ -120,8 +121,8 @@ func (p imagePinner) findBehind(image Image) string {
 	return source.Cluster
 }
 
-// promote pins a group to the AMI that the source's image has in this region.
-func (p imagePinner) promote(image *Image, source rules.ImageSource, ami string) {
+// pinToSource pins a group to the AMI that the source's image has in this region.
+func (p imagePinner) pinToSource(image *Image, source rules.ImageSource, ami string) {
 	image.Pin.AMI = ami
 	image.Pin.TestedIn = source.Cluster
 	if image.Outdated() && !source.Image.Use.Follow {

@@ -55,7 +55,7 @@ func (p Proposal) Counted() []diff.Plan {
 // PlanProposal compares the result of a merge with the base branch and with AWS.
 func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error) {
 	ctx = kopsstore.WithSnapshot(ctx, p.Cache, merge.Result.ConfigBase)
-	live, err := p.draftPlan(ctx, merge.Result, merge.options())
+	live, err := p.draftPlan(ctx, merge.Result, merge.planOptions())
 	if err != nil {
 		return Proposal{}, err
 	}

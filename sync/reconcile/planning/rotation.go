@@ -48,7 +48,9 @@ func (p Planner) planRotation(ctx context.Context, d *draft) error {
 	d.Rotation = decision
 
 	// Between two steps, no rollout of keys is in progress, so the status of another commit may advise a revert.
-	if d.Drift != nil && decision.IsOwed && decision.Wait.NeedsPerson() && d.Plan.Empty() && !in.IsRolloutActive {
+	awaitsPerson := decision.IsOwed && decision.Wait.NeedsPerson()
+	isAtRest := d.Plan.Empty() && !in.IsRolloutActive
+	if d.Drift != nil && awaitsPerson && isAtRest {
 		d.Drift.Irreversible = false
 	}
 

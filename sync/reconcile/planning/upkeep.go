@@ -24,8 +24,8 @@ func (p Planner) startChannel(ctx context.Context, cluster desired.Cluster, opts
 	return p.Channels.Start(ctx, cluster.Channel())
 }
 
-// options returns those for the plan of a pull request. Its author must not choose what the service downloads.
-func (m Merge) options() Options {
+// planOptions returns the options for the plan of a pull request. Its author must not choose what the service downloads.
+func (m Merge) planOptions() Options {
 	location := m.Result.Channel()
 	isBuiltIn := location == "" || location == channel.Default || location == channel.None
 	isMerged := m.Base != nil && m.Base.Channel() == location

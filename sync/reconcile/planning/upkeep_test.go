@@ -36,7 +36,7 @@ func TestAPullRequestCannotChooseTheChannelThatIsRead(t *testing.T) {
 				return "spec: {}", nil
 			})}
 
-			_, err := planner.startChannel(t.Context(), c.merge.Result, c.merge.options())()
+			_, err := planner.startChannel(t.Context(), c.merge.Result, c.merge.planOptions())()
 			if isRead.Load() != c.isRead || (err == nil) != c.isRead {
 				t.Errorf("read = %t, error = %v; want read = %t", isRead.Load(), err, c.isRead)
 			}
