@@ -99,12 +99,12 @@ func listManifestRows(t *testing.T, fields []manifestField, all []decision) (row
 }
 
 // listResourceRows returns one row for all fields of a kind that have the same effect and reason. It leaves out what holds
-// for all kinds: the name and the ownership are not compared, and a resource that has left the manifests is deleted.
+// for all kinds: the name, the ownership and unstored fields are not compared, and a resource that has left the manifests is deleted.
 func listResourceRows(all []decision) (rows [][]string) {
 	merged := mergeChanges(all, func(a, b decision) bool { return a.effect == b.effect && a.reason == b.reason })
 	for _, kind := range topology.Kinds() {
 		for _, d := range merged {
-			if d.kind != kind || d.field == "name" || d.field == "ownership" || d.effect == diff.Delete.String() {
+			if d.kind != kind || slices.Contains([]string{"name", "ownership", "-"}, d.field) || d.effect == diff.Delete.String() {
 				continue
 			}
 			if d.effect == notCompared {
