@@ -97,16 +97,24 @@ func (r *Record) attributeHalt(halt condition.Condition, stages []render.Stage) 
 		r.HaltedBy = r.findOrigin(r.Rollbacks[len(r.Rollbacks)-1])
 	case isGroup && halt.Code == condition.CodeRollHalted:
 		r.HaltedBy = r.findOrigin(failed)
-	case len(stages) > 0 && !isRelabeled:
+	case isRelabeled:
+		r.HaltedBy = r.findLastSuspect(failed)
+	case len(stages) > 0:
 		r.HaltedBy = r.findOrigin(stages[0].Group.Name)
 	default:
-		r.HaltedBy = r.findLastSuspect()
+		r.HaltedBy = r.findLastSuspect("")
 	}
 }
 
 // findLastSuspect is findOrigin for a halt without a group that rolls. It passes over the commits that no pod can notice, as a pause.
-func (r *Record) findLastSuspect() Origin {
+// If the halt names a group, it also passes over the edits of other groups.
+func (r *Record) findLastSuspect(group string) Origin {
 	mayHarm := func(edit changelog.Field) bool {
+		name, isGroup := strings.CutPrefix(edit.Object, "InstanceGroup ")
+		if isGroup && group != "" && !strings.HasPrefix(group+".", name+".") {
+			return false
+		}
+
 		changesNodes := !keepsNodes(edit) && !strings.HasPrefix(edit.Path, "metadata.")
 		return changesNodes || strings.HasPrefix(edit.Path, "spec.nodeLabels")
 	}
