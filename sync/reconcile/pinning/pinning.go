@@ -45,15 +45,12 @@ type Input struct {
 
 // Decide returns the image of each group with a launch template, in the order of the manifests.
 func Decide(ctx context.Context, in Input) (Images, error) {
-	// A rollout of these manifests keeps the image that it started with.
-	isRollingOut := in.Accepted.SpecDigest == in.Cluster.SpecDigest && isRollingOrHalted(in.Cluster, in.Observed)
-
 	pinner := imagePinner{
 		state:     in.Observed,
 		region:    in.Cluster.Region,
 		earlier:   in.Earlier,
 		oldPins:   map[topology.Ref]desired.ImagePin{},
-		mayFollow: !in.UpdatesWait && !in.Cluster.Policy.Stopped && !isRollingOut,
+		mayFollow: !in.UpdatesWait && !in.Cluster.Policy.Stopped && !keepsImages(in),
 	}
 	maps.Copy(pinner.oldPins, in.Accepted.Images)
 
@@ -85,15 +82,19 @@ func HasImage(observed actual.State, group topology.AutoScalingGroup) bool {
 	return pinner.amiExists(pinner.templateAMI(group.LaunchTemplate))
 }
 
-// isRollingOrHalted reports whether any group has a rollout that is in progress or halted. That of a held group is not in progress.
-func isRollingOrHalted(cluster desired.Cluster, observed actual.State) bool {
-	for group, marks := range observed.Facts.Marks {
-		inProgress := marks.IsRolling && !cluster.Rolling[group].Held
-		if inProgress || marks.IsHalted {
-			return true
+// keepsImages reports whether a rollout must keep the images that it started with. Otherwise a commit that only adds a worker would
+// bring a newer AMI with it, and the nodes that are done would be replaced again. After a halt, a commit lets a newer one be the fix.
+func keepsImages(in Input) bool {
+	isRolling := false
+	for group, marks := range in.Observed.Facts.Marks {
+		if marks.IsHalted {
+			return in.Accepted.SpecDigest == in.Cluster.SpecDigest
+		}
+		if marks.IsRolling && !in.Cluster.Rolling[group].Held {
+			isRolling = true
 		}
 	}
-	return false
+	return isRolling
 }
 
 // adoptPin creates a pin for a group that has none, from the AMI in its launch template. The pin gets the image name that kops

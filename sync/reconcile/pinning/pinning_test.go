@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -60,6 +61,35 @@ func TestAnImageNameThatNoLongerResolvesKeepsItsPinUntilARefresh(t *testing.T) {
 		request := desired.ImageRequest{Group: group, Name: "ssm:/gone", Follow: true, ClusterRefresh: refresh}
 		if got := pins.decidePins([]desired.ImageRequest{request})[0].Pin.AMI; got != want {
 			t.Errorf("with the refresh %q: got %q, want %q", refresh, got, want)
+		}
+	}
+}
+
+func TestARolloutKeepsItsImages(t *testing.T) {
+	t.Parallel()
+	group := topology.AutoScalingGroup{Name: "nodes"}.Ref()
+	for name, c := range map[string]struct {
+		marks       groupstatus.Marks
+		isNewCommit bool
+		isHeld      bool
+		want        bool
+	}{
+		"at rest":                    {},
+		"rolling":                    {marks: groupstatus.Marks{IsRolling: true}, want: true},
+		"rolling, with a new commit": {marks: groupstatus.Marks{IsRolling: true}, isNewCommit: true, want: true},
+		"held":                       {marks: groupstatus.Marks{IsRolling: true}, isHeld: true},
+		"halted":                     {marks: groupstatus.Marks{IsHalted: true}, want: true},
+		"halted, with a new commit":  {marks: groupstatus.Marks{IsHalted: true}, isNewCommit: true},
+	} {
+		var in Input
+		in.Observed.Facts.Marks = map[topology.Ref]groupstatus.Marks{group: c.marks}
+		in.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{group: {Held: c.isHeld}}
+		if c.isNewCommit {
+			in.Cluster.SpecDigest = "new"
+		}
+
+		if got := keepsImages(in); got != c.want {
+			t.Errorf("%s: keepsImages() = %t, want %t", name, got, c.want)
 		}
 	}
 }
