@@ -255,6 +255,8 @@ type change struct {
 	beganAt time.Time
 	// haltedAt is when the group halted with the change's template, or zero. Quorate cannot take that back.
 	haltedAt time.Time
+	// grewAhead is set if the group got the template before its turn, because a commit raised its minSize.
+	grewAhead bool
 	// peak is the largest number of instances that the group had.
 	peak int
 	// removed counts the working nodes that Quorate took out, by their template.

@@ -335,6 +335,28 @@ func overtakesControlPlane(c *cluster, g *group, _ awssim.Template) string {
 		return ""
 	}
 
+	// A group that grows gets its template at once, so that its new workers are not replaced again. Its old ones must still wait.
+	if !isControlPlane(g.name) && g.Desired < o.head().Groups[g.name].Min {
+		g.change.grewAhead = true
+		return ""
+	}
+	return c.describeOvertaken(g)
+}
+
+// drainsAheadOfControlPlane is [overtakesControlPlane] for a group that got its template early, because it grew.
+func drainsAheadOfControlPlane(c *cluster, taken *instance) string {
+	g := taken.group
+	isSurplus := c.count(g, (*instance).stays) > c.operator.head().Groups[g.name].Max
+	if !g.change.grewAhead || !taken.isOutdated() || isSurplus || c.isAffected(faulted, g) {
+		return ""
+	}
+	return c.describeOvertaken(g)
+}
+
+// describeOvertaken names a control-plane node that should have been replaced before the group rolls, or returns "".
+func (c *cluster) describeOvertaken(g *group) string {
+	o := c.operator
+
 	// Quorate is working on one of the commits that have the template.
 	comesFirst := func(i *instance) bool {
 		return i.isControlPlane() && i.group != g && i.stays() && !slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool {
@@ -544,8 +566,8 @@ func (c *cluster) outOfService(g *group) string {
 		return fmt.Sprintf("%s has %v suspended", g.name, g.Suspended)
 	}
 
-	// A revert ends no halt during a pause.
-	isHalted := g.hasHalted() || (g.Tags[haltTag] != "" && !c.mayAct())
+	// A revert ends no halt during a pause, nor does a fix while it waits for staging.
+	isHalted := g.hasHalted() || (g.Tags[haltTag] != "" && (!c.mayAct() || c.mayAwaitOthers()))
 
 	for _, i := range c.instances {
 		switch {
