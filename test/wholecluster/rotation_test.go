@@ -36,10 +36,14 @@ func (c *cluster) testKeyRotation(t *testing.T) {
 	rotating.Confirm = c.rollOutStep(t, rotating, "promote", "distrust")
 	c.rollOutStep(t, rotating, "distrust", "")
 
-	for keyset, count := range countWords(c.run(t, "kops get keypairs | tail -n +2 | cut -d' ' -f1")) {
-		all := c.run(t, "kops get keypairs --distrusted "+keyset+" | tail -n +2 | cut -d' ' -f1")
-		if count != 1 || countWords(all)[keyset] != 2 {
-			t.Errorf("%s has %d trusted keys among %q; want one new key, and one that is distrusted", keyset, count, all)
+	trusted := countWords(c.run(t, "kops get keypairs | tail -n +2 | cut -f1"))
+	all := countWords(c.run(t, "kops get keypairs --distrusted | tail -n +2 | cut -f1"))
+	if all["kubernetes-ca"] == 0 {
+		t.Errorf("the keysets are %v; want kubernetes-ca among them", all)
+	}
+	for keyset, count := range all {
+		if trusted[keyset] != 1 || count != 2 {
+			t.Errorf("%s trusts %d of its %d keys; want one new key, and one that is distrusted", keyset, trusted[keyset], count)
 		}
 	}
 
