@@ -1,7 +1,7 @@
 // Package stabletest checks that the names which a release has documented are still in the product.
 //
-// Start with [Check]. The folder releases has the names of each release, one to a line, after their kind. Those files never
-// change: to remove a name, give its upgrade step in the changelog. See docs/reference/compatibility.md.
+// Start with [Check]. The folder releases has the names that each release has added, one to a line, after their kind. Those
+// files never change: to remove a name, give its upgrade step in the changelog. See docs/reference/compatibility.md.
 package stabletest
 
 import (

@@ -15,6 +15,7 @@ import (
 func TestReleasedListsAreUnchanged(t *testing.T) {
 	for file, want := range map[string]string{
 		"releases/0.1.0.txt": "341d349f7e38a9f2b7371bde11cb1cdefe8417e73df2805528c88c93779ff035",
+		"releases/0.2.0.txt": "1a543881d8d2b484a679f000d90f4a243413093427f5c953c9f286c8e9667f8b",
 	} {
 		list, err := releases.ReadFile(file)
 		if got := fmt.Sprintf("%x", sha256.Sum256(list)); got != want {
