@@ -28,6 +28,7 @@ var releaseChecksums = map[string]string{
 	"8c03f32e": "caca31784d5046afd30a745b8e0c2ba1",
 	"7757a068": "a3f5727598af849c8880e5dd415dde33",
 	"a2d92a69": "e3c707b917f53f4b49be0c6f51aa6fb9",
+	"02e22844": "1221bde7a629a7f7653feb7c21acbb60",
 }
 
 // releasedKeys says, by format, how many lines of its list of keys have been released, and has their checksum. A new release raises
@@ -37,7 +38,7 @@ var releasedKeys = map[int]struct {
 	checksum string
 }{
 	1: {1488, "93ed914a8d9bef7d84b53706b87c87ec"},
-	2: {1479, "0d5f7d7fefefd39487ed84598571dd70"},
+	2: {1578, "3cde912eda0dfc08b4fbb5f7c9e9dcd1"},
 }
 
 func TestFrozenStateIsUnchanged(t *testing.T) {
