@@ -179,4 +179,6 @@ func (c Cluster) IsRevisionOf(running Settings) bool {
 type Revision struct {
 	Commit string `json:"commit"`
 	Digest string `json:"manifestDigest"`
+	// Root is the first commit of its history. It tells a force push from another repository, also once Commit is gone.
+	Root string `json:"root,omitempty"`
 }

@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -20,25 +21,42 @@ func (c Cluster) WithPauseOf(later Cluster) Cluster {
 	return c.withManifest(m)
 }
 
-// WithGrowthOf returns the cluster with each minSize and maxSize of its workers that a later version of its manifests raises.
-func (c Cluster) WithGrowthOf(later Cluster) Cluster {
+// A Size is the minSize and the maxSize of a group. Each is zero if the manifest does not set it.
+type Size struct {
+	Min int `json:"min"`
+	Max int `json:"max"`
+}
+
+// WorkerSizes returns the size of each group of workers, by name.
+func (c Cluster) WorkerSizes() map[string]Size {
+	sizes := map[string]Size{}
+	for _, group := range c.manifest.groups {
+		if group.Raw["role"] == "Node" {
+			sizes[group.Name()] = Size{Min: *cmp.Or(group.Spec.MinSize, new(0)), Max: *cmp.Or(group.Spec.MaxSize, new(0))}
+		}
+	}
+	return sizes
+}
+
+// WithAtLeast returns the cluster with each minSize and maxSize of its workers raised to that in sizes.
+func (c Cluster) WithAtLeast(sizes map[string]Size) Cluster {
 	m := c.manifest
 	m.groups = slices.Clone(m.groups)
 
-	isRaised := func(size, next *int) bool { return size != nil && next != nil && *next > *size }
+	isRaised := func(size *int, next int) bool { return size != nil && next > *size }
 	for i, group := range m.groups {
-		next := later.manifest.findGroup(group.Name())
-		if group.Raw["role"] != "Node" || next.Raw["role"] != "Node" {
+		if group.Raw["role"] != "Node" {
 			continue
 		}
 
-		// The later maxSize is at least the later minSize, so the higher of each are a valid pair.
+		// Each maxSize is at least its minSize, so the higher of each are a valid pair.
+		next := sizes[group.Name()]
 		group.Raw = maps.Clone(group.Raw)
-		if isRaised(group.Spec.MaxSize, next.Spec.MaxSize) {
-			group.Spec.MaxSize, group.Raw["maxSize"] = next.Spec.MaxSize, next.Raw["maxSize"]
+		if isRaised(group.Spec.MaxSize, next.Max) {
+			group.Spec.MaxSize, group.Raw["maxSize"] = new(next.Max), int64(next.Max)
 		}
-		if isRaised(group.Spec.MinSize, next.Spec.MinSize) && !isRaised(group.Spec.MaxSize, next.Spec.MinSize) {
-			group.Spec.MinSize, group.Raw["minSize"] = next.Spec.MinSize, next.Raw["minSize"]
+		if isRaised(group.Spec.MinSize, next.Min) && !isRaised(group.Spec.MaxSize, next.Min) {
+			group.Spec.MinSize, group.Raw["minSize"] = new(next.Min), int64(next.Min)
 		}
 		m.groups[i] = group
 	}

@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"errors"
 	"maps"
 
 	"github.com/quorate/quorate/desired"
@@ -9,6 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 )
@@ -91,6 +93,23 @@ func (s approvalsService) ReadUnits(commit, store string) (map[string]manifests.
 	return s.manifests.AtWith(commit, store, manifests.Kops{Expand: s.cfg.Kops.Expand})
 }
 
+func (s approvalsService) ReadAllUnits(commit, store string) (map[string]manifests.Unit, error) {
+	if s.cfg.Path == "" {
+		return s.ReadUnits(commit, store)
+	}
+	return s.repoManifests.At(commit, store)
+}
+
+func (s approvalsService) ChangesExisting(ctx context.Context, cluster desired.Cluster) (bool, error) {
+	planned, err := s.cfg.Backend.Plan(ctx, cluster)
+	if err == nil && !planned.Compared && !planned.Plan.IsTeardown() {
+		return false, errors.New("its manifests cannot be planned")
+	}
+	return planned.ChangesExisting(), err
+}
+
+func (s approvalsService) OnlyMonitors() bool { return s.cfg.Approvals.onlyMonitors() }
+
 func (s approvalsService) LastApplied(ctx context.Context, cluster string) (string, error) {
 	s.set.mu.Lock()
 	commit := s.set.inventory[cluster].Commit
@@ -114,6 +133,7 @@ type approvalsBackend interface {
 	// lastAudited returns the commit that the audit log has as the last that was applied to a cluster, or "".
 	lastAudited(ctx context.Context, cluster string) (string, error)
 	clusterStore(context.Context, desired.Cluster) (*state.Store, error)
+	onlyMonitors() bool
 }
 
 // repositoryApprovals implements [approvalsBackend].
@@ -129,6 +149,22 @@ func (a repositoryApprovals) lastAudited(ctx context.Context, cluster string) (s
 
 func (a repositoryApprovals) clusterStore(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
 	return a.repo.service.access.ClusterStore(ctx, cluster)
+}
+
+func (a repositoryApprovals) onlyMonitors() bool { return a.repo.service.elector.OnlyMonitors() }
+
+// verifyAuthorized returns a wait if a cluster's state store has a verdict that the last poll has not seen, and then asks for a poll.
+func (r *repository) verifyAuthorized(ctx context.Context, req reconcile.Request) condition.Condition {
+	ctrl := r.controller.Load()
+	if req.Skip != nil || ctrl == nil || ctrl.poller.approvals == nil {
+		return condition.Condition{}
+	}
+
+	why := ctrl.poller.approvals.Verify(ctx, req.Cluster, req.Commit)
+	if why.IsSet() && !req.Hold.IsSet() {
+		r.schedule.Wake()
+	}
+	return why
 }
 
 // baseline returns what pull requests are compared with in place of the head.

@@ -49,7 +49,7 @@ func CheckTeams(ctx context.Context, r RepositoryConfig, book rules.Rules) ([]st
 // PushTestNote pushes a note as the audit log would, but to refs/notes/quorate-doctor.
 func PushTestNote(ctx context.Context, r RepositoryConfig) error {
 	const emptyTree = "4b825dc642cb6eb9a060e54bf8d69288fbee4904" // an object that every repository has
-	return withScratchMirror(r, func(repo *manifests.Branch) error {
+	return withScratchMirror(r, func(repo *manifests.Branch, _ string) error {
 		timestamp := func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" }
 		return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, timestamp)
 	})
@@ -64,7 +64,7 @@ type Head struct {
 
 // ReadHead fetches the repository into a scratch folder, and reads its head. It fails if the commit lacks a required signature.
 func ReadHead(ctx context.Context, r RepositoryConfig) (head Head, err error) {
-	err = withScratchMirror(r, func(repo *manifests.Branch) error {
+	err = withScratchMirror(r, func(repo *manifests.Branch, _ string) error {
 		commit, err := repo.Peek(ctx)
 		if err != nil {
 			return err
@@ -83,13 +83,13 @@ func ReadHead(ctx context.Context, r RepositoryConfig) (head Head, err error) {
 	return head, err
 }
 
-// withScratchMirror calls use with an empty mirror of the repository, and deletes that afterwards.
-func withScratchMirror(r RepositoryConfig, use func(*manifests.Branch) error) (err error) {
+// withScratchMirror calls use with an empty mirror of the repository and its folder, and deletes those afterwards.
+func withScratchMirror(r RepositoryConfig, use func(repo *manifests.Branch, dir string) error) (err error) {
 	if err := configureGitAuth(&r); err != nil {
 		return fmt.Errorf("choose the credentials for Git: %w", err)
 	}
 
-	if r.Git.Dir, err = os.MkdirTemp("", "quorate-doctor-*"); err != nil {
+	if r.Git.Dir, err = os.MkdirTemp("", "quorate-mirror-*"); err != nil {
 		return fmt.Errorf("create a scratch directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(r.Git.Dir)) }()
@@ -99,5 +99,5 @@ func withScratchMirror(r RepositoryConfig, use func(*manifests.Branch) error) (e
 		return fmt.Errorf("open the repository: %w", err)
 	}
 	defer repo.Close()
-	return use(repo)
+	return use(repo, r.Git.Dir)
 }

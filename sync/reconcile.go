@@ -166,6 +166,7 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 	}()
 
 	req.Lease = held
+	req.Hold = condition.First(req.Hold, r.verifyAuthorized(ctx, req))
 	return s.reconciler.Run(ctx, req)
 }
 

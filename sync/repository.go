@@ -68,6 +68,8 @@ type repository struct {
 
 	// descendants has, for the commits that [gitSource.IsInHistory] has found, the last head that had them.
 	descendants sync.Map
+	// root is the last result of [gitSource.FindRoot].
+	root atomic.Pointer[string]
 
 	// controller points to nil until the repository runs. runContext then ends with the term; it is for work that outlives the poll
 	// or the reconcile that starts it.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -89,6 +90,31 @@ func (s gitSource) IsInHistory(commit, older string) bool {
 		s.repo.descendants.Store(older, commit)
 	}
 	return isLater
+}
+
+// FindRoot reads the whole history once, and not for each cluster.
+func (s gitSource) FindRoot(commit string) string {
+	if known := s.repo.root.Load(); known != nil && s.IsInHistory(commit, *known) {
+		return *known
+	}
+
+	root, err := s.repo.git.FindRoot(commit)
+	if err != nil {
+		s.repo.log.Warn("cannot find the first commit of the branch", "error", err)
+		return ""
+	}
+	s.repo.descendants.Store(root, commit)
+	s.repo.root.Store(&root)
+	return root
+}
+
+// IsConfirmed reads the cluster's state store.
+func (s gitSource) IsConfirmed(ctx context.Context, c desired.Cluster, id string) (bool, error) {
+	store, err := s.repo.service.access.ClusterStore(ctx, c)
+	if err != nil {
+		return false, err
+	}
+	return authorization.IsConfirmed(ctx, store, id)
 }
 
 // HealthChecks returns the health checks that quorate.yaml defines for the cluster.

@@ -83,6 +83,9 @@ func (c *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 
 	// Maintenance comes second, because it can only move the next reconcile forward.
 	c.scheduleNext(managed, want.Name, result)
+	if result.Blocker.Is(condition.ApprovalsUnchecked) && !t.hold.Reason.IsSet() {
+		c.cfg.Schedule.RequeueSoon(want.Name) // no poll has made this wait, so none would end it
+	}
 	c.trackMaintenance(managed, want, result)
 	if t.hasHeadManifests() {
 		c.recordProgress(ctx, commit, want, result)

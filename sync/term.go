@@ -46,7 +46,7 @@ func (r *repository) runController(ctx context.Context) {
 
 	var approvals approvalsBackend
 	if !s.cfg.PlanOnly {
-		approvals = repositoryApprovals{History: r.git, Reviews: r.reviews, repo: r}
+		approvals = repositoryApprovals{History: r.git, Reviews: r.reviews.Merges, repo: r}
 	}
 
 	ctrl := newController(controllerConfig{

@@ -49,13 +49,13 @@ Answering yes, or --yes, confirms a first plan. A restore, the retry of a halted
 rollout and the correction of reported drift each need the ID that the plan
 prints, in --confirm or in quorate.dev/confirm.
 
-It obeys the freezes, windows, order and limits in the nearest quorate.yaml. If
-one holds a plan back, it fails, and prints an ID that passes them.
+It obeys the approvals, freezes, windows, order and limits in quorate.yaml. If
+one holds a plan back, it fails, and prints an ID that passes. A change has its
+approvals if a service has found them, or if the Git host of --repo shows them.
 
 If a service manages the cluster, the command waits until that is idle, and its
-changes reach the audit log. A clone that lacks the service's commit, and a
-commit that lacks its approvals, each need the ID that the command prints, in
---confirm.
+changes reach the audit log. A clone that lacks the service's commit needs the
+ID that the command prints, in --confirm.
 
 Stopping it at any point loses nothing: run it again to continue. Exits %d on
 success, and %d if a step failed, a change is forbidden, or there was no progress
@@ -67,6 +67,7 @@ for the time given by --progress-deadline.`, exitOK, exitFailure),
 	addConfirmFlag(cmd, &opts.confirmed)
 	cmd.Flags().DurationVar(&opts.interval, "interval", 5*time.Second, "shortest interval between reconciles while waiting")
 	cmd.Flags().DurationVar(&opts.progressDeadline, "progress-deadline", 20*time.Minute, "give up after this long without progress")
+	addApprovalFlags(cmd, &opts.repository)
 	accessConfig := addAccessFlags(cmd, keysByDefault)
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -87,7 +88,7 @@ for the time given by --progress-deadline.`, exitOK, exitFailure),
 		}
 
 		for _, change := range changes {
-			if err := runner.applyCluster(cmd.Context(), change, warnings); err != nil {
+			if err := runner.applyCluster(cmd.Context(), change, selected.files[change.cluster.Name], warnings); err != nil {
 				return err
 			}
 		}
@@ -102,6 +103,8 @@ type applyOptions struct {
 	confirmed        []string // the IDs in --confirm
 	interval         time.Duration
 	progressDeadline time.Duration
+	// repository is where approvals are looked up. It is zero without --repo.
+	repository sync.RepositoryConfig
 }
 
 // planConfirmations returns the IDs in --confirm that are for the plan. [localChange] uses the others.
@@ -138,8 +141,6 @@ type applier struct {
 	applied map[string]appliedCluster
 	// progress is the display of the current call of converge.
 	progress *progress
-	// sawWorkerRemoval is set once a plan has had a worker to remove.
-	sawWorkerRemoval bool
 }
 
 // newApplier returns an applier whose service has no Git repository, reports its plans and steps to the progress display, and
@@ -180,7 +181,7 @@ func newApplier(cmd *cobra.Command, opts applyOptions, accessConfig access.Confi
 
 // applyCluster takes the cluster's lease (its lock in the state store), prints the plan, asks for confirmation, and reconciles
 // until AWS matches the manifests.
-func (a *applier) applyCluster(ctx context.Context, change localChange, warnings []desired.Problem) error {
+func (a *applier) applyCluster(ctx context.Context, change localChange, files []desired.File, warnings []desired.Problem) error {
 	cluster := withConfirmations(change.cluster, a.planConfirmations())
 	session, err := a.awaitSession(ctx, func() (*sync.Session, error) { return a.service.OpenSession(ctx, cluster) })
 	if err != nil {
@@ -207,6 +208,11 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, warnings
 		return err
 	}
 
+	verdict, err := a.checkApprovals(ctx, change, files, planned)
+	if err != nil {
+		return err
+	}
+
 	if planned.Drift != nil && planned.Drift.PreviouslyApplied {
 		source.earlier = nil // a correction of drift is no change to promote
 	}
@@ -217,7 +223,7 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, warnings
 
 	return change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
 		a.audit, source.CommandLog = log, log
-		if err := change.releaseHold(ctx, log); err != nil {
+		if err := change.saveVerdict(ctx, log, verdict); err != nil {
 			return err
 		}
 		return a.converge(ctx, session, cluster, source)
@@ -288,7 +294,7 @@ func (a *applier) converge(ctx context.Context, session *sync.Session, cluster d
 		a.log.redirect(a.progress.screen)
 	}
 
-	result, err := a.reconcileUntilDone(ctx, session, cluster, source)
+	result, removedWorkers, err := a.reconcileUntilDone(ctx, session, cluster, source)
 	a.log.redirect(a.cmd.ErrOrStderr())
 	a.progress.stop()
 
@@ -299,7 +305,9 @@ func (a *applier) converge(ctx context.Context, session *sync.Session, cluster d
 	}
 
 	if err != nil {
-		a.giveBack(ctx, session, cluster)
+		if removedWorkers {
+			a.giveBack(ctx, session, cluster)
+		}
 		return err
 	}
 
@@ -309,10 +317,10 @@ func (a *applier) converge(ctx context.Context, session *sync.Session, cluster d
 }
 
 // reconcileUntilDone reconciles until the manifests are applied, the work stops, or there is no progress for progressDeadline. It
-// returns the last result even with an error, because that says what was done.
+// returns the last result even with an error, because that says what was done. removedWorkers is set if a plan had a worker to remove.
 func (a *applier) reconcileUntilDone(
 	ctx context.Context, session *sync.Session, cluster desired.Cluster, source reconcile.Source,
-) (reconcile.Result, error) {
+) (_ reconcile.Result, removedWorkers bool, _ error) {
 	began := time.Now()
 	for {
 		reconcileBegan := time.Now()
@@ -320,19 +328,17 @@ func (a *applier) reconcileUntilDone(
 		a.audit.RecordReconcile(ctx, cluster, result, reconcileBegan)
 
 		report := result.Report
-		if slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers) {
-			a.sawWorkerRemoval = true
-		}
+		removedWorkers = removedWorkers || slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers)
 
 		switch {
 		case ctx.Err() != nil:
-			return result, errStopped
+			return result, removedWorkers, errStopped
 		case result.Err != nil:
-			return result, explainAWSError(result.Err)
+			return result, removedWorkers, explainAWSError(result.Err)
 		case result.Status.Applied:
-			return result, nil
+			return result, removedWorkers, nil
 		case !result.Status.Operation.InFlight: // a started node replacement must go on, even if the plan is refused
-			return result, describeStop(result)
+			return result, removedWorkers, describeStop(result)
 		}
 
 		why := result.Status.SyncReason()
@@ -341,7 +347,7 @@ func (a *applier) reconcileUntilDone(
 		// The work may have stalled before this command began.
 		quietFor := min(time.Since(began), result.Planned.At.Sub(report.QuietSince))
 		if quietFor > a.progressDeadline {
-			return result, noProgressError(why, a.progressDeadline)
+			return result, removedWorkers, noProgressError(why, a.progressDeadline)
 		}
 
 		if report.State() != apply.Done {
@@ -352,10 +358,6 @@ func (a *applier) reconcileUntilDone(
 
 // giveBack undoes what the removal of workers has suspended and tainted, because no later reconcile may do that.
 func (a *applier) giveBack(ctx context.Context, session *sync.Session, cluster desired.Cluster) {
-	if !a.sawWorkerRemoval {
-		return
-	}
-
 	if ctx.Err() != nil {
 		fmt.Fprintln(a.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
 	}

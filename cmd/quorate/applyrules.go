@@ -32,7 +32,7 @@ type localRules struct {
 // readLocalRules returns the rules of a cluster. applied has the clusters that the command has found applied and healthy, by name. It
 // knows nothing of any other, so a later environment waits for those.
 func readLocalRules(ctx context.Context, cluster desired.Cluster, applied map[string]appliedCluster) (localRules, error) {
-	nearest, problems := findNearestRules(cluster.File)
+	nearest, problems := findRules(cluster.File)
 	local := localRules{path: nearest.relativePath(cluster.File)}
 	problems = append(problems, nearest.FindUncovered(map[string]string{cluster.Name: local.path})...)
 	local.book = promotion.Rulebook{Rules: nearest.Rules, Problems: problems}
@@ -119,7 +119,7 @@ func (l localRules) CheckWindow(desired.Cluster) condition.Condition {
 func sortByEnvironment(clusters []desired.Cluster) {
 	position := map[string]int{}
 	for _, cluster := range clusters {
-		nearest, _ := findNearestRules(cluster.File) // readLocalRules reports the problems
+		nearest, _ := findRules(cluster.File) // readLocalRules reports the problems
 		own := nearest.EnvironmentFor(nearest.relativePath(cluster.File))
 		position[cluster.Name] = slices.IndexFunc(nearest.Environments, func(e rules.Environment) bool { return e.Name == own.Name })
 	}
@@ -127,7 +127,7 @@ func sortByEnvironment(clusters []desired.Cluster) {
 }
 
 // relativePath returns the path by which the rules match a manifest, or "" if it has none.
-func (r nearestRules) relativePath(manifest string) string {
+func (r foundRules) relativePath(manifest string) string {
 	absolute, err := resolvePath(manifest)
 	if err != nil {
 		return ""

@@ -154,7 +154,7 @@ func (o *doctorOptions) diagnoseCluster(ctx context.Context, cmd *cobra.Command,
 		At:       provider.Now(),
 	}
 
-	nearest, problems := findNearestRules(o.paths[0])
+	nearest, problems := findRules(o.paths[0])
 	if o.head != nil && o.head.Rules != nil {
 		nearest.Rules, problems = rules.Read(o.head.Rules)
 	}

@@ -53,7 +53,7 @@ func (l localRules) Earlier(desired.Cluster) rules.Earlier {
 
 // findUnreadEarlier returns the environments before a cluster's, without reading their manifests.
 func findUnreadEarlier(cluster desired.Cluster) rules.Earlier {
-	nearest, _ := findNearestRules(cluster.File) // quorate validate reports the problems
+	nearest, _ := findRules(cluster.File) // quorate validate reports the problems
 	return rules.Earlier{Environment: nearest.EnvironmentFor(nearest.relativePath(cluster.File)), Unread: true}
 }
 

@@ -37,6 +37,13 @@ func (s *selection) loadManifests(ctx context.Context) (localManifests, error) {
 	if validator.err != nil {
 		return localManifests{}, validator.err
 	}
+
+	s.files = map[string][]desired.File{}
+	for _, unit := range local.units {
+		for _, cluster := range unit.Clusters {
+			s.files[cluster.Name] = unit.Files
+		}
+	}
 	return local, nil
 }
 

@@ -4,17 +4,16 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/audit/recording"
-	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/records"
@@ -60,16 +59,20 @@ func (c localChange) readServiceCommit(ctx context.Context) (*state.Store, recor
 	return store, service, nil
 }
 
-// checkServiceCommit fails if the manifests may undo a commit that the operator has not seen, or apply one that
-// lacks its approvals, unless that is confirmed.
+// checkServiceCommit fails if the manifests may undo a commit that the operator has not seen, or are of a history that the service
+// does not accept, unless that is confirmed.
 func (c localChange) checkServiceCommit(ctx context.Context) error {
 	_, service, err := c.readServiceCommit(ctx)
 	if err != nil {
 		return err
 	}
 
-	if err := c.checkHold(service); err != nil {
-		return err
+	// After a git pull, a job or an operator would otherwise apply what the service has refused. Its own manifests need no ID.
+	if id, isHeld := service.Hold.Args["id"].(string); isHeld && c.cluster.Digest != service.Digest {
+		if slices.Contains(c.confirmed, id) {
+			return nil
+		}
+		return errorWithHint("nothing was changed: "+service.Hold.Cause(), "If this is your repository, read the plan, and add --confirm "+id)
 	}
 
 	inHistory := func(commit string) bool {
@@ -80,47 +83,6 @@ func (c localChange) checkServiceCommit(ctx context.Context) error {
 		return c.staleError(printable.Line(service.Commit), request.ID)
 	}
 	return nil
-}
-
-// releaseID returns the ID in --confirm for a commit that lacks its approvals, or "".
-func (c localChange) releaseID() string {
-	for _, id := range c.confirmed {
-		if action, _ := confirm.ActionOf(id); action == confirm.ApplyUnapproved {
-			return id
-		}
-	}
-	return ""
-}
-
-// checkHold fails if the service holds a commit and the command lacks its ID. After a git pull, a job or an operator would otherwise
-// apply what the service has refused. The manifests that the service has kept need no ID.
-func (c localChange) checkHold(service records.ServiceCommit) error {
-	id, _ := service.Hold.Args["id"].(string)
-	switch given := c.releaseID(); {
-	case given == id, given == "" && c.cluster.Digest == service.Digest:
-		return nil
-	case id == "" && service.Managed:
-		return fmt.Errorf("nothing was changed: the service holds no commit of %s, so %s confirms nothing", c.cluster.Name, printable.Line(given))
-	case id == "":
-		return nil // the service stores nothing for a new cluster that it holds
-	}
-
-	message := "nothing was changed: " + service.Hold.Cause()
-	return errorWithHint(message, "To apply it without them, read the plan, and add --confirm "+id)
-}
-
-// releaseHold tells the service to apply the commit that it holds, if --confirm has an ID for that.
-func (c localChange) releaseHold(ctx context.Context, log *recording.CommandLog) error {
-	id := c.releaseID()
-	if id == "" {
-		return nil
-	}
-
-	store, _, err := c.readServiceCommit(ctx)
-	if err != nil {
-		return err
-	}
-	return log.RunStep(ctx, "confirm", id, func(ctx context.Context) error { return authorization.Confirm(ctx, store, id) })
 }
 
 func (c localChange) staleError(commit, id string) error {
@@ -142,11 +104,11 @@ func (c localChange) runAudited(ctx context.Context, planned *planning.Planned, 
 	if err != nil {
 		return err
 	}
-	if !service.Managed && c.releaseID() == "" {
+	if !service.Managed && len(c.listReleaseIDs()) == 0 {
 		return change(&recording.CommandLog{})
 	}
 
-	hasOtherManifests := service.Digest != c.cluster.Digest && c.releaseID() == ""
+	hasOtherManifests := service.Digest != c.cluster.Digest && len(c.listReleaseIDs()) == 0
 	if hasOtherManifests && planned != nil {
 		fmt.Fprintln(c.cmd.ErrOrStderr(), "warning: these manifests differ from the service's, so it may undo the change. "+
 			"Merge them, or run quorate pause afterwards.")

@@ -77,6 +77,13 @@ func parseManifests(ctx context.Context, listing layout.Listing, store string, v
 // may be a manifest, or else a command would succeed without a cluster that its user meant.
 func describeUnread(listing layout.Listing) []desired.Problem {
 	var problems []desired.Problem
+	if len(listing.Units) == 0 { // otherwise each has them
+		for _, stray := range listing.StrayRules {
+			stray.File = listing.LocalName(stray.File)
+			problems = append(problems, stray)
+		}
+	}
+
 	for _, refused := range listing.Refused {
 		problem := desired.Problem{File: listing.LocalName(refused.Path), Severity: desired.Warning, Message: "not read: " + refused.Reason}
 		if refused.MayBeManifest {
@@ -183,7 +190,7 @@ func addStateStoreFlag(cmd *cobra.Command, store *string) {
 // resolveStateStore returns the first that is set: the flag, stateStore in the quorate.yaml for the path of the manifests, or
 // $KOPS_STATE_STORE.
 func resolveStateStore(flag, manifests string) string {
-	nearest, _ := findNearestRules(manifests) // quorate validate reports the problems
+	nearest, _ := findRules(manifests) // quorate validate reports the problems
 	return cmp.Or(flag, nearest.StateStore, os.Getenv("KOPS_STATE_STORE"))
 }
 

@@ -77,7 +77,7 @@ func TestTheStateStoreIsFoundInUTF16(t *testing.T) {
 	if err != nil || manifest.ConfigBase != "s3://state.example.com/small.example.com" {
 		t.Errorf("findManifest() = %+v, %v; want the configBase of small.yaml", manifest, err)
 	}
-	if nearest, problems := findNearestRules("."); len(problems) > 0 || nearest.StateStore != "s3://rules" {
+	if nearest, problems := findRules("."); len(problems) > 0 || nearest.StateStore != "s3://rules" {
 		t.Errorf("the rules have the state store %q and the problems %v, want s3://rules and none", nearest.StateStore, problems)
 	}
 }

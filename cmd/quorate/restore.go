@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
@@ -81,6 +82,7 @@ again, or leave the rest to the service.`,
 			planner:  planner,
 			change:   newLocalChange(cmd, runner.service.Access(), cluster, "--from", from),
 			cluster:  withConfirmations(cluster, opts.planConfirmations()),
+			files:    selected.files[cluster.Name],
 			warnings: warnings,
 		}
 		return run.restoreCluster(cmd.Context())
@@ -95,7 +97,10 @@ type restoreRun struct {
 	change  localChange
 	// cluster asks for the restore in its policy. It gains the ID that the operator confirms.
 	cluster  desired.Cluster
+	files    []desired.File
 	warnings []desired.Problem
+	// verdict is that of the approvals, once the restore is planned.
+	verdict authorization.LocalVerdict
 }
 
 // errDeclined means that the operator has declined the restore at the prompt. The command then succeeds.
@@ -134,6 +139,9 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 	queue := func(ctx context.Context) error { return r.queueRestore(ctx, planned, id) }
 	return r.change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
 		r.audit = log
+		if err := r.change.saveVerdict(ctx, log, r.verdict); err != nil {
+			return err
+		}
 		if err := log.RunStep(ctx, "queue", id, queue); err != nil {
 			return err
 		}
@@ -159,6 +167,9 @@ func (r *restoreRun) planConfirmedRestore(ctx context.Context) (planning.Planned
 			"nothing was changed: the cluster is paused (%s); %s", why, planned.Cluster.Policy.PausedBy.Remedy(planned.Cluster.Name))
 	}
 	if err := r.change.checkServiceCommit(ctx); err != nil {
+		return planning.Planned{}, err
+	}
+	if r.verdict, err = r.checkApprovals(ctx, r.change, r.files, planned); err != nil {
 		return planning.Planned{}, err
 	}
 

@@ -50,7 +50,7 @@ func manifestsBelow(folder string, clusters []desired.Cluster) map[string]string
 // findFreeze returns why a service would start no change to the cluster of a manifest now, if a freeze is the reason. Otherwise it
 // returns zero, also if the rules cannot be read: quorate validate reports that.
 func findFreeze(manifest string, now time.Time) condition.Condition {
-	nearest, _ := findNearestRules(manifest)
+	nearest, _ := findRules(manifest)
 	why := nearest.DecideOnTime(nearest.relativePath(manifest), now).Reason
 	if !why.Is(condition.EnvironmentFrozen) {
 		return condition.Condition{}
@@ -58,41 +58,51 @@ func findFreeze(manifest string, now time.Time) condition.Condition {
 	return why
 }
 
-// nearestRules are the rules of a working copy, with the absolute path of the folder that holds their file.
-type nearestRules struct {
+// foundRules are the rules of a working copy, with their text and the absolute path of the folder that their paths are relative to.
+type foundRules struct {
 	rules.Rules
-	folder string
+	text, folder string
 }
 
-// findNearestRules returns the rules and problems of the nearest quorate.yaml in or above the path of the manifests. The search ends
-// at the root of the Git repository. A file that cannot be read is skipped with a warning. Without a file, the rules are empty.
-func findNearestRules(manifests string) (nearestRules, []desired.Problem) {
+// findRules returns the rules for the manifests at a path, and their problems. In a working copy, they are in the regular file
+// quorate.yaml at the root, as for the service. Outside one, the nearest folder above that has such a file stands for the root.
+//
+// Without the file, the rules are empty. Rules in any other place are an error of the manifests; see [layout.Listing].
+func findRules(manifests string) (foundRules, []desired.Problem) {
 	folder, err := resolvePath(manifests)
 	if err != nil {
-		return nearestRules{}, []desired.Problem{unreadableRules(rules.File, err)}
+		return foundRules{}, []desired.Problem{unreadableRules(rules.File, err)}
+	}
+	root, isInClone := layout.FindWorkingCopy(folder)
+	if isInClone {
+		folder = root
 	}
 
-	var skipped []desired.Problem
 	for {
 		file := filepath.Join(folder, rules.File)
-		data, err := os.ReadFile(file)
-		if err == nil {
-			parsed, problems := rules.Read(data)
-			return nearestRules{Rules: parsed, folder: folder}, append(skipped, problems...)
-		}
-
+		info, err := os.Lstat(file)
 		isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) // the search may start at a file
-		if !isAbsent {
-			skipped = append(skipped, unreadableRules(file, err))
+		if isAbsent && (isInClone || filepath.Dir(folder) == folder) {
+			return foundRules{folder: root}, nil
+		}
+		if isAbsent {
+			folder = filepath.Dir(folder)
+			continue
 		}
 
-		_, err = os.Stat(filepath.Join(folder, ".git"))
-		isRepositoryRoot := err == nil
-		parent := filepath.Dir(folder)
-		if isRepositoryRoot || parent == folder {
-			return nearestRules{}, skipped
+		if err == nil && !info.Mode().IsRegular() {
+			err = errors.New(layout.RulesNotRegular)
 		}
-		folder = parent
+		var data []byte
+		if err == nil {
+			data, err = os.ReadFile(file)
+		}
+		if err != nil {
+			return foundRules{folder: folder}, []desired.Problem{unreadableRules(file, err)}
+		}
+
+		parsed, problems := rules.Read(data)
+		return foundRules{Rules: parsed, text: string(data), folder: folder}, problems
 	}
 }
 
@@ -111,5 +121,5 @@ func resolvePath(path string) (string, error) {
 }
 
 func unreadableRules(file string, err error) desired.Problem {
-	return desired.Problem{File: file, Severity: desired.Warning, Message: "not read: " + err.Error()}
+	return desired.Problem{File: file, Severity: desired.Error, Message: "not read: " + err.Error()}
 }

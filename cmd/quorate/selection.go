@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
@@ -25,6 +26,8 @@ type selection struct {
 	named string
 	// head, if set, has the manifests in place of paths.
 	head *sync.Head
+	// files has those that each loaded cluster was read from, by its name.
+	files map[string][]desired.File
 	// renderOffline runs kops on every cluster without AWS, and adds its output to the cluster.
 	renderOffline bool
 	// healthAccess is set by the commands that only report health. For a cluster without valid manifests, they use it to load

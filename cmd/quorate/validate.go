@@ -55,12 +55,17 @@ func validateManifests(cmd *cobra.Command, selected *selection, output string) e
 
 	problems := checkRules(local.rules, local.clusters)
 	if len(local.rules) == 0 { // any quorate.yaml is above the paths, so its other clusters are unknown
-		nearest, invalid := findNearestRules(selected.paths[0])
+		nearest, invalid := findRules(selected.paths[0])
 		paths := map[string]string{}
 		for _, cluster := range local.clusters {
 			paths[cluster.Name] = nearest.relativePath(cluster.File)
 		}
 		problems = append(invalid, nearest.FindUncovered(paths)...)
+
+		// The manifests report a link in place of the rules too.
+		problems = slices.DeleteFunc(problems, func(own desired.Problem) bool {
+			return slices.ContainsFunc(local.problems, func(other desired.Problem) bool { return other.Message == own.Message })
+		})
 	}
 	return printProblems(cmd, output, local.clusters, append(problems, local.problems...))
 }

@@ -54,3 +54,22 @@ func MayHaveGroup(data []byte) bool {
 
 // BeginsLikeManifest tells a manifest from documentation and source code that quote one.
 func BeginsLikeManifest(data []byte) bool { return manifestStart.Match(Text(data)) }
+
+var (
+	rulesKind    = regexp.MustCompile(`(?m)^(\{[^#\n]*?|\s*")?kind["']?\s*:\s*["']?Rules["']?\s*([,}#]|$)`)
+	rulesContent = regexp.MustCompile(`quorate\.dev|(?m)^environments\s*:`)
+)
+
+// FindRules returns the line at which a file says that it has Quorate's rules, or zero. It also finds rules that are not valid.
+func FindRules(data []byte) (line int) {
+	if !bytes.Contains(data, []byte("Rules")) && bytes.IndexByte(data, 0) < 0 {
+		return 0
+	}
+
+	text := Text(data)
+	at := rulesKind.FindIndex(text)
+	if at == nil || !rulesContent.Match(text) {
+		return 0
+	}
+	return 1 + bytes.Count(bytes.TrimRight(text[:at[1]], "\r\n \t"), []byte("\n"))
+}

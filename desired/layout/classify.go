@@ -12,7 +12,7 @@ type class uint8
 const (
 	// classForeign is a file of another tool, or a folder that has only such files.
 	classForeign class = iota
-	// classMention is a file of another tool that mentions kops, for example in a node selector.
+	// classMention is a file of another tool that mentions kops, for example in a node selector, or one with misplaced rules.
 	classMention
 	// classRelevant may be, contain or affect a manifest. That includes whatever cannot be read.
 	classRelevant
@@ -115,7 +115,7 @@ func classifyText(text []byte) class {
 		return classRelevant
 	case kopsspec.MayHaveGroup(text): // it must be reported even if the search has stopped at its limit
 		return classRelevant
-	case kopsspec.MentionsKops(text):
+	case kopsspec.MentionsKops(text) || kopsspec.FindRules(text) > 0:
 		return classMention
 	}
 	return classForeign

@@ -68,7 +68,12 @@ func listTree(tree commitTree, dir string, limits limits, cache *listingCache) (
 		return Listing{}, err
 	}
 
+	listing := buildListing(found, templated)
+	if listing.StrayRules, err = findStrayRules(tree, found, func(file string) bool { return file == rulesFile }); err != nil {
+		return Listing{}, err
+	}
+
 	cache.root = scan.visits.current
 	cache.templated = templated
-	return buildListing(found, templated), nil
+	return listing, nil
 }

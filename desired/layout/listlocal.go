@@ -3,6 +3,7 @@ package layout
 import (
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,6 +38,14 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	listing = buildListing(found, templated)
 	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
 
+	isObeyed := func(at string) bool {
+		e := entry{name: path.Base(at), file: filepath.Join(base, filepath.FromSlash(at))}
+		return slices.ContainsFunc(args, func(a argument) bool { return a.isRulesFile(e) })
+	}
+	if listing.StrayRules, err = findStrayRules(files, found, isObeyed); err != nil {
+		return Listing{}, nil, err
+	}
+
 	for _, e := range rulesFiles {
 		data, err := os.ReadFile(e.file)
 		if err != nil {
@@ -56,7 +65,9 @@ func (d disk) scan(args []argument) (found findings, rulesFiles []entry, err err
 				return false
 			}
 			scan.visited[e.path] = true
-			rulesFiles = append(rulesFiles, e)
+			if e.isRegular() || e.file == arg.resolved {
+				rulesFiles = append(rulesFiles, e)
+			}
 			return true
 		}
 		if err := d.readArgument(scan, arg); err != nil {
@@ -142,13 +153,12 @@ type argument struct {
 	inRepository bool
 }
 
-// isRulesFile reports whether e is the quorate.yaml with the repository's rules. In a working copy it
-// must be at the root, or be the argument itself.
+// isRulesFile reports whether e is the quorate.yaml with the repository's rules. In a working copy it must be at the root.
 func (a argument) isRulesFile(e entry) bool {
 	if e.name != rulesFile {
 		return false
 	}
-	return !a.inRepository || e.file == a.resolved || filepath.Dir(e.file) == a.root
+	return !a.inRepository || filepath.Dir(e.file) == a.root
 }
 
 // resolveArguments resolves each path and finds its root. base is the deepest folder that contains all the roots.

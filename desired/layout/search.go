@@ -105,7 +105,7 @@ func (w *walk) searchFolder(dir entry, reason string, depth int) error {
 	return nil
 }
 
-// searchFile records a file as skipped, with reason, if it mentions kops and is named or begins like a manifest.
+// searchFile records a file as skipped, with reason, if it mentions kops or has rules, and is named or begins like a manifest.
 func (w *walk) searchFile(e entry, reason string) error {
 	if w.classifier.isKnownForeign(e) {
 		return nil
@@ -123,7 +123,7 @@ func (w *walk) searchFile(e entry, reason string) error {
 
 	// Documentation and source code quote manifests, but do not begin like one.
 	mayBeManifest := hasYAMLLikeName(e.name) || kopsspec.BeginsLikeManifest(data)
-	if mayBeManifest && kopsspec.MentionsKops(data) {
+	if mayBeManifest && (kopsspec.MentionsKops(data) || kopsspec.FindRules(data) > 0) {
 		skipped := SkippedFile{File: File{Path: e.path, Data: kopsspec.Text(data)}, Reason: reason}
 		w.addFindings(findings{skipped: []SkippedFile{skipped}})
 	}

@@ -74,6 +74,8 @@ type Listing struct {
 	// Skipped files come from anywhere in the repository, sorted by path. They distinguish a manifest that was moved or
 	// renamed from one that was deleted.
 	Skipped []SkippedFile
+	// StrayRules has an error for each file with rules that the service would not obey. No cluster may be changed while there is one.
+	StrayRules []kopsspec.Problem
 	// LocalName translates a path of the listing to the name that the user knows; nil for a commit.
 	LocalName func(path string) string
 }

@@ -56,6 +56,7 @@ jobs:
     permissions:
       contents: read
       id-token: write
+      pull-requests: read
     steps:
       - uses: actions/checkout@v4
         with:
@@ -73,4 +74,9 @@ jobs:
           aws-region: ${{ vars.AWS_REGION }}
           role-duration-seconds: 21600 # as long as a job can run
       - name: Apply
-        run: quorate apply clusters --yes
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          echo "$TOKEN" >"$RUNNER_TEMP/token"
+          quorate apply clusters --yes --repo "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
+            --host "$GIT_HOST" --host-token-file "$RUNNER_TEMP/token"

@@ -42,4 +42,6 @@ apply:
   script:
     # A job that is run again must not apply an old commit.
     - git fetch origin "$CI_DEFAULT_BRANCH" && git checkout --detach FETCH_HEAD
-    - quorate apply clusters --yes
+    - >-
+      quorate apply clusters --yes --repo "$CI_PROJECT_URL" --branch "$CI_DEFAULT_BRANCH"
+      --host "$GIT_HOST" --host-token-file "$QUORATE_TOKEN_FILE"

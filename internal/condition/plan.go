@@ -390,6 +390,15 @@ var (
 		remedy:      "push that commit again, or set quorate.dev/confirm: {confirm}",
 		explanation: "A force push from an old clone drops what colleagues have merged since, and would delete what they have added.",
 	})
+
+	HistoryUnrelated = CodeRiskUnconfirmed.define("HistoryUnrelated", message{
+		actor:       Operator,
+		text:        "the branch shares no history with commit {commit}, which was last applied; {do}",
+		remedy:      "push that history again, or run quorate apply --confirm {id}",
+		shortRemedy: "see quorate status",
+		explanation: "Another repository may have taken the name of yours. The ID works only in --confirm, because its owner could " +
+			"commit an annotation too.",
+	})
 )
 
 // The code PlanUnconfirmed, and its message.

@@ -164,7 +164,7 @@ var (
 	ApprovalsUnchecked = CodeNotApproved.define("ApprovalsUnchecked", message{
 		actor:       Service,
 		text:        "the approvals of commit {commit} cannot be checked yet: {why}",
-		explanation: "The service asks again at each poll. Meanwhile, quorate apply can apply the commit.",
+		explanation: "The service asks again at each poll. Meanwhile, quorate apply can apply the commit, with the ID that it prints.",
 	})
 )
 

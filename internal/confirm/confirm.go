@@ -42,7 +42,7 @@ const (
 	OverrideRules   Action = "now"        // apply a plan without waiting for a window, a freeze or an earlier environment
 	ApplyStale      Action = "stale"      // let a command apply manifests that lack the commit of the cluster's service
 	ApplyRewritten  Action = "rewritten"  // delete resources although the branch has lost the commit that asked for them
-	ApplyUnapproved Action = "unapproved" // let a service apply a commit that lacks its approvals; never read from Git
+	ApplyUnapproved Action = "unapproved" // apply manifests that lack their approvals or their history; never read from Git
 )
 
 // ActionOf returns the first word of an ID. isID is false for text that can never confirm anything.

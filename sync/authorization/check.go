@@ -27,24 +27,37 @@ type History interface {
 
 // Service is what a check needs of the service that runs it.
 type Service interface {
-	// ReadUnits returns the manifests of a commit. store is the state store of those that name none.
+	// ReadUnits returns the manifests of a commit in the service's folder, and ReadAllUnits those of the whole repository. store is the
+	// state store of those that name none.
 	ReadUnits(commit, store string) (map[string]manifests.Unit, error)
-	// LastApplied returns the commit that was last applied to a cluster, or "" if none was.
+	ReadAllUnits(commit, store string) (map[string]manifests.Unit, error)
+	// LastApplied returns the commit that was last applied to a cluster, or "" if none is known.
 	LastApplied(ctx context.Context, cluster string) (string, error)
+	// ChangesExisting reports whether AWS has the cluster already, and these manifests would change it.
+	ChangesExisting(context.Context, desired.Cluster) (bool, error)
 	// ClusterStore opens the cluster's folder of Quorate's state.
 	ClusterStore(context.Context, desired.Cluster) (*state.Store, error)
+	// OnlyMonitors reports whether another process may be the leader. Nothing is written to a cluster's state store then.
+	OnlyMonitors() bool
 	// SaveAuthorized stores the record.
 	SaveAuthorized(Record)
 }
 
-// Reviews judges a difference as a pull request is judged.
-type Reviews interface {
+// An Assessor finds the risks of a difference, as for a pull request.
+type Assessor interface {
 	// Assess returns the risks of a change. base is nil for a new cluster. The error wraps [ErrUnrenderable] if kops refuses merged.
 	Assess(ctx context.Context, base *desired.Cluster, merged desired.Cluster) (Assessment, error)
+}
+
+// Reviews answers for the Git host.
+type Reviews interface {
+	Assessor
+	// FindPull returns the number of the pull request that the Git host names for a commit of the branch, or zero.
+	FindPull(ctx context.Context, commit string) (int, error)
+	// IsFromPull reports whether a commit in the history of head is one of a pull request's own, or a rebased copy of one.
+	IsFromPull(ctx context.Context, head string, number int, commit string) (bool, error)
 	// FindApproval searches for the pull request in which a difference had its approvals.
 	FindApproval(context.Context, Query) (Approval, error)
-	// IsOneMerge reports whether a difference is that of one pull request. It ignores the needs.
-	IsOneMerge(context.Context, Query) (bool, error)
 }
 
 // ErrUnrenderable means that the risks of manifests are unknown, because kops cannot render them.
@@ -64,37 +77,39 @@ type Query struct {
 	// Needs are the approvals for its risks. It has those of MayNeed too, unless a pull request's plan has shown that it has not.
 	Needs, MayNeed rules.Needs
 
-	// Head is the newest commit of the branch. The merge that has completed the difference ends at one of Commits.
-	Head    string
-	Commits []string
-	// FirstCommits is like Commits, for the first of several commits that are judged together. Otherwise it is nil.
-	FirstCommits []string
+	// Head is the newest commit of the branch. Parent is the commit before the merge that has completed the difference, or "".
+	Head, Parent string
+	// Pull is the pull request that the Git host names for that merge, or zero.
+	Pull int
 	// Recurs is set if the branch gets the same version or the same edits again later. A comment that has shown it then speaks of the later one.
 	Recurs bool
-	// Used has the pull requests that must not count.
-	Used []int
+	// Used and UsedHeads have the pull requests that must not count, by their number and by their head.
+	Used      []int
+	UsedHeads []string
 }
 
 // An Approval is the answer to a [Query].
 type Approval struct {
-	// Number is that of the pull request, or zero if there is none.
+	// Number and Head are those of the pull request, or zero if there is none.
 	Number int
+	Head   string
 	// Missing says which approvals the difference lacks. It is empty if it had them.
 	Missing string
 }
 
-// A Hold keeps a cluster at its last authorised manifests.
+// A Hold keeps a cluster at its last authorized manifests.
 type Hold struct {
 	// Reason is one of the code NotApproved.
 	Reason condition.Condition
-	// Cluster has those manifests, with the pause and the added workers of the head. It is zero if the cluster is new, or if a force
-	// push has dropped them. Commit is where they are from.
+	// Cluster has those manifests, with the pause and the added workers of the head. It is zero if the cluster is new, or if they are
+	// unknown. Commit is where they are from.
 	Cluster desired.Cluster
 	Commit  string
 
-	// id releases the hold, if the state store of confirmIn has it. wanted is the identity of the head's version.
-	id, wanted string
-	confirmIn  desired.Cluster
+	// id releases the hold, if the state store of confirmIn has it. wanted is the head's version.
+	id        string
+	wanted    Version
+	confirmIn desired.Cluster
 }
 
 // Equal reports whether two holds keep the same manifests, and say the same.
@@ -105,16 +120,20 @@ func (h Hold) Equal(other Hold) bool {
 // A Baseline has what pull requests are compared with in place of the head of the branch, by cluster name or [RulesKey].
 type Baseline map[string]Base
 
-// A Base is the last authorised version of what the head has in another.
+// A Base is the last authorized version of what the head has in another.
 type Base struct {
 	Version
 	// IsHeld is set if the head's version lacks its approvals. Otherwise it is invalid or gone.
 	IsHeld bool
+	// IsUnknown is set in place of the version of a cluster that exists. A change then needs every approval.
+	IsUnknown bool
 }
 
 // Equal reports whether two baselines have the same versions.
 func (b Baseline) Equal(other Baseline) bool {
-	return maps.EqualFunc(b, other, func(x, y Base) bool { return x.IsHeld == y.IsHeld && x.identity() == y.identity() })
+	return maps.EqualFunc(b, other, func(x, y Base) bool {
+		return x.IsHeld == y.IsHeld && x.IsUnknown == y.IsUnknown && x.identity() == y.identity()
+	})
 }
 
 // Config holds the dependencies of a [Check].
@@ -125,67 +144,158 @@ type Config struct {
 	// Record is the one that was last saved. Without one, LastHead is the head that an earlier release has last accepted, if any.
 	Record   Record
 	LastHead string
+	// IsCommand is set for a check that runs once. Each of its runs is a first start, so it cannot trust the head that it finds.
+	IsCommand bool
 	// Parallel is how many clusters are judged at once.
 	Parallel int
 	Log      *slog.Logger
 }
 
-// A Check judges each new head of the branch. Only [Check.Baseline] may be called concurrently with another method.
+// A Check judges each new head of the branch. Only [Check.Baseline] and [Check.Verify] may be called concurrently with another method.
 type Check struct {
 	cfg    Config
 	record Record
 	holds  map[string]Hold
-	// head is the commit of the last pass, and headRules the text of its rules. headSince is when it was first judged.
-	head, headRules string
-	headSince       time.Time
+	// head is the commit of the last pass, and headSince is when it was first judged.
+	head      string
+	headSince time.Time
+	// headRules are the rules of that commit, or nil if they are invalid.
+	headRules *Version
 	// dueAt is when that commit is to be judged again, or zero if the result would be the same.
 	dueAt time.Time
 
 	mu       sync.Mutex
 	baseline Baseline
+	// known has what each cluster's state store was last found to have, or was given.
+	known map[string]knownStore
+	// withoutPull has the commits behind a hold for which the Git host has named no pull request.
+	withoutPull map[string]bool
+}
+
+// A knownStore is what a [Check] knows of one cluster's [Stored].
+type knownStore struct {
+	Stored
+	// isStale is set once the state store has been found with another document.
+	isStale bool
 }
 
 // New returns a check that continues from the saved record.
-func New(cfg Config) *Check { return &Check{cfg: cfg, record: cfg.Record} }
+func New(cfg Config) *Check {
+	return &Check{cfg: cfg, record: cfg.Record, known: map[string]knownStore{}, withoutPull: map[string]bool{}}
+}
 
-// Baseline returns what the last pass has not authorised. The result must not be modified.
+// Baseline returns what the last pass has not authorized. The result must not be modified.
 func (c *Check) Baseline() Baseline {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.baseline
 }
 
-// IsDue reports whether the same head must be judged again: the Git host could not answer, it may have learned of a merge since, or
-// an operator has confirmed a hold. It must be called before each pass. Without a hold, it makes no request.
+// Verify returns a wait unless the last pass has judged a cluster from what its state store has now. Call it with the cluster's lease,
+// before anything is applied.
+//
+// Say that on call adds workers with quorate apply. If the service went on from its own verdict, it would remove them again, which no
+// one has approved. The next pass begins at what the command has stored.
+func (c *Check) Verify(ctx context.Context, cluster desired.Cluster, commit string) condition.Condition {
+	c.mu.Lock()
+	known, wasRead := c.known[cluster.Name]
+	c.mu.Unlock()
+	if hasNone := wasRead && known.Serial == 0 && !known.isStale; hasNone || cluster.ConfigBase == "" {
+		return condition.Condition{}
+	}
+
+	stored, err := c.load(ctx, cluster)
+	if err != nil {
+		return refusal{commit: commit, err: err}.describeWait()
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known = c.known[cluster.Name] // a pass may have ended meanwhile
+	known.isStale = known.isStale || stored.Serial != known.Serial
+	c.known[cluster.Name] = known
+
+	// A document that is lost or older does not change the verdict. The next pass writes it again.
+	isSuperseded := known.Serial != 0 && known.Identity != Version{Cluster: cluster}.identity()
+	if stored.Serial > known.Serial || isSuperseded {
+		return refusal{commit: commit, err: errChanged}.describeWait()
+	}
+	return condition.Condition{}
+}
+
+func (c *Check) load(ctx context.Context, cluster desired.Cluster) (Stored, error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+
+	store, err := c.cfg.Service.ClusterStore(ctx, cluster)
+	if err != nil {
+		return Stored{}, err
+	}
+	return Load(ctx, store)
+}
+
+// remember notes what a cluster's state store has.
+func (c *Check) remember(name string, stored Stored) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.known[name] = knownStore{Stored: stored}
+}
+
+func (c *Check) findKnown(name string) knownStore {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.known[name]
+}
+
+// storeTimeout keeps the state store of one cluster from stopping the polls for all.
+const storeTimeout = 15 * time.Second
+
+// IsDue reports whether the same head must be judged again: the Git host could not answer, it may have learned of a merge since, a
+// state store has changed, or an operator has confirmed a hold. Without a hold, it makes no request.
 func (c *Check) IsDue(ctx context.Context) bool {
+	c.takeConfirmations(ctx)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, known := range c.known {
+		if known.isStale {
+			return true
+		}
+	}
+	return !c.dueAt.IsZero() && !time.Now().Before(c.dueAt)
+}
+
+// takeConfirmations authorizes the head for each held cluster whose ID an operator has given.
+func (c *Check) takeConfirmations(ctx context.Context) {
 	for name, hold := range c.holds {
 		if !c.isConfirmed(ctx, hold) {
 			continue
 		}
 
 		c.cfg.Log.Warn("an operator has confirmed a commit that lacks its approvals", "cluster", name, "commit", c.head, "id", hold.id)
-		c.record.Entries[name] = Entry{Commit: c.head, Identity: hold.wanted, Used: c.record.Entries[name].Used}
-		if book := c.record.Entries[RulesKey]; !book.HeldSince.IsZero() {
-			c.record.Entries[RulesKey] = Entry{Commit: c.head, Identity: c.headRules, Used: book.Used}
+		entry := Entry{Used: c.record.Entries[name].Used, Serial: nextSerial(c.record.Entries[name].Serial)}
+		c.record.Entries[name] = entry.withVersion(hold.wanted, c.head)
+
+		// Say that the head's quorate.yaml is invalid. Its empty text would be stored as "no rules", and end every other hold.
+		if book := c.record.Entries[RulesKey]; !book.HeldSince.IsZero() && c.headRules != nil {
+			c.record.Entries[RulesKey] = Entry{Used: book.Used}.withVersion(*c.headRules, c.head)
 		}
 		delete(c.holds, name)
 		c.dueAt = time.Now()
 	}
-	return !c.dueAt.IsZero() && !time.Now().Before(c.dueAt)
 }
 
-func (c *Check) isConfirmed(ctx context.Context, hold Hold) bool {
-	if hold.id == "" || hold.confirmIn.Name == "" {
+func (c *Check) isConfirmed(ctx context.Context, hold Hold) (isConfirmed bool) {
+	if hold.id == "" || hold.confirmIn.ConfigBase == "" {
 		return false
 	}
 
-	var saved Confirmation
 	store, err := c.cfg.Service.ClusterStore(ctx, hold.confirmIn)
 	if err == nil {
-		saved, _, err = state.Get[Confirmation](ctx, store, ConfirmationFile)
+		isConfirmed, err = IsConfirmed(ctx, store, hold.id)
 	}
 	if err != nil && ctx.Err() == nil {
 		c.cfg.Log.Warn("cannot read whether an operator has confirmed a commit", "cluster", hold.confirmIn.Name, "error", err)
 	}
-	return saved.ID == hold.id
+	return isConfirmed
 }

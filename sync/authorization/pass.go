@@ -10,10 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
@@ -24,7 +21,7 @@ const mergeIndexTime = time.Hour
 
 // A Pass judges one head: first its rules, because they say how its manifests are read, and then its clusters.
 type Pass struct {
-	// Rules are the last authorised ones, and RulesText is their file. RulesHold is set if the head has others.
+	// Rules are the last authorized ones, and RulesText is their file. RulesHold is set if the head has others.
 	Rules     rules.Rules
 	RulesText string
 	RulesHold condition.Condition
@@ -32,35 +29,32 @@ type Pass struct {
 	check  *Check
 	head   string
 	record Record
-	// startErr is set if it is unknown where the branch was last authorised.
+	// startErr is set if it is unknown where the branch was last authorized.
 	startErr error
-	// book is the result for the rules, and headRules the text of the head's, if they are valid.
+	// book is the result for the service's rules. headRules are the head's, or nil if they are invalid or headErr is set.
 	book      result
-	headRules string
-	// changed has the files that the commits since a commit have changed, as a []string.
-	changed sync.Map
+	headRules *Version
+	headErr   error
+
+	// The clusters of a pass share these answers.
+	lines      memo[string, line]
+	namedPulls memo[string, int]
+	books      memo[[2]string, result]
 }
 
 // Begin judges the rules of a head.
 func (c *Check) Begin(ctx context.Context, head string) *Pass {
 	p := &Pass{check: c, head: head, record: Record{Head: c.record.Head, Entries: maps.Clone(c.record.Entries)}}
+	p.headRules, p.headErr = p.readRules(head)
 	if p.record.Head == "" {
 		p.record, p.startErr = p.findStart(ctx)
 	}
 
 	entry := p.record.Entries[RulesKey]
-	authorized := point{Version: Version{Rules: entry.Identity}, commit: entry.Commit}
-	p.book = result{reached: []point{authorized}, entry: entry}
-
-	wanted, isValid, err := p.readRules(head)
-	switch {
-	case p.startErr != nil:
-		p.book.reached[0].Version = wanted
-	case err != nil:
-		p.book.refusal = refusal{commit: head, err: err}
-	case isValid:
-		p.headRules = wanted.Rules
-		p.book = p.walk(ctx, RulesKey, authorized, wanted, []string{rules.File})
+	if p.startErr == nil {
+		p.book = p.judgeRules(ctx, entry)
+	} else {
+		p.book = result{reached: []point{{Version: *cmp.Or(p.headRules, &Version{})}}}
 	}
 
 	p.RulesText = p.book.newest().Rules
@@ -72,33 +66,70 @@ func (c *Check) Begin(ctx context.Context, head string) *Pass {
 		p.RulesHold = condition.Of(condition.RulesNotApproved, "commit", printable.ShortHash(why.commit), "why", why.missing)
 	}
 
-	p.record.Entries[RulesKey] = p.book.entry
+	p.record.Entries[RulesKey] = p.advanceEntry(entry, p.book)
 	return p
 }
 
-// Finish judges the valid clusters among the units of the head, saves the record, and returns the holds by cluster name. No other
-// version of a cluster than that in units is authorised by it.
+// judgeRules walks from authorized rules to those of the head. Invalid rules are not judged: they block every change by themselves.
+func (p *Pass) judgeRules(ctx context.Context, from Entry) result {
+	start := point{Version: Version{Rules: from.Identity}, commit: from.Commit}
+	switch {
+	case p.headErr != nil:
+		return result{reached: []point{start}, refusal: refusal{commit: p.head, err: p.headErr}}
+	case p.headRules == nil:
+		return result{reached: []point{start}, settled: start}
+	}
+
+	w := walk{Pass: p, key: RulesKey, paths: []string{rules.File}, used: from.Used}
+	return w.run(ctx, start, *p.headRules)
+}
+
+// advanceEntry returns the entry that follows a result.
+func (p *Pass) advanceEntry(entry Entry, judged result) Entry {
+	if settled := judged.settled; settled.commit != "" && !settled.isUnknown {
+		entry = entry.withVersion(settled.Version, settled.commit)
+	}
+	for _, pull := range judged.pulls {
+		entry.Used = keepLast(append(slices.Clip(entry.Used), pull.Number))
+	}
+
+	switch why := judged.refusal; {
+	case !why.isSet():
+		entry.HeldSince = time.Time{}
+	case why.err == nil && entry.HeldSince.IsZero():
+		entry.HeldSince = time.Now().UTC().Truncate(time.Second)
+	}
+	return entry
+}
+
+// Finish judges the valid clusters among the units of the head, saves what is authorized, and returns the holds by cluster name.
 func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[string]Hold {
-	wanted, results := p.judgeClusters(ctx, units)
+	verdicts := p.judgeClusters(ctx, units)
 	if ctx.Err() != nil {
 		return nil
 	}
+	for name, verdict := range verdicts {
+		if verdict.entry.Commit != "" {
+			p.record.Entries[name] = verdict.entry
+		}
+	}
 
 	holds := map[string]Hold{}
-	baseline := p.listMissing(wanted)
+	baseline := p.listMissing(verdicts)
 	mustRetry := p.book.refusal.err != nil
-	for name, judged := range results {
-		p.record.Entries[name] = judged.entry
-		if hold, isHeld := p.describeHold(judged, wanted[name], results); isHeld {
+	for name, verdict := range verdicts {
+		if hold, isHeld := p.describeHold(verdict); isHeld {
 			holds[name] = hold
 		}
 
-		mustRetry = mustRetry || judged.refusal.err != nil
-		if judged.refusal.missing != "" {
-			baseline[name] = Base{Version: judged.newest().Version, IsHeld: true}
+		mustRetry = mustRetry || verdict.refusal.err != nil || verdict.book.refusal.err != nil
+		if verdict.refusal.missing != "" {
+			baseline[name] = Base{Version: verdict.newest().Version, IsHeld: true, IsUnknown: verdict.newest().isUnknown}
 		}
 	}
-	if isInvalid := p.headRules == "" && p.RulesText != "" && !p.RulesHold.IsSet(); isInvalid || p.book.refusal.missing != "" {
+
+	isInvalid := p.headRules == nil && p.RulesText != "" && !p.RulesHold.IsSet()
+	if isInvalid || p.book.refusal.missing != "" {
 		baseline[RulesKey] = Base{Version: p.book.newest().Version, IsHeld: !isInvalid}
 	}
 
@@ -108,10 +139,11 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[
 	}
 	c.head, c.headRules, c.holds = p.head, p.headRules, holds
 
+	isHolding := len(holds) > 0 || p.RulesHold.IsSet()
 	switch age := time.Since(c.headSince); {
 	case mustRetry:
 		c.dueAt = time.Now()
-	case (len(holds) > 0 || p.RulesHold.IsSet()) && age < mergeIndexTime:
+	case isHolding && age < mergeIndexTime:
 		c.dueAt = time.Now().Add(age / 10)
 	default:
 		c.dueAt = time.Time{}
@@ -126,12 +158,16 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.baseline = baseline
+	maps.DeleteFunc(c.known, func(name string, _ knownStore) bool { return verdicts[name].wanted.Cluster.Name == "" })
+	if !isHolding {
+		clear(c.withoutPull)
+	}
 	return holds
 }
 
-// judgeClusters returns the valid clusters among the units, and the result for each.
-func (p *Pass) judgeClusters(ctx context.Context, units map[string]manifests.Unit) (map[string]desired.Cluster, map[string]result) {
-	wanted, results := map[string]desired.Cluster{}, map[string]result{}
+// judgeClusters returns the verdict for each valid cluster among the units.
+func (p *Pass) judgeClusters(ctx context.Context, units map[string]manifests.Unit) map[string]clusterVerdict {
+	verdicts := map[string]clusterVerdict{}
 	var mu sync.Mutex
 	var tasks errgroup.Group
 	tasks.SetLimit(max(1, p.check.cfg.Parallel))
@@ -142,114 +178,69 @@ func (p *Pass) judgeClusters(ctx context.Context, units map[string]manifests.Uni
 		}
 
 		for _, cluster := range unit.Clusters {
-			wanted[cluster.Name] = cluster
 			tasks.Go(func() error {
-				judged := p.judgeCluster(ctx, cluster, append([]string{path}, unit.Inputs...))
+				verdict := p.judgeCluster(ctx, Version{Cluster: cluster, Files: unit.Files}, append([]string{path}, unit.Inputs...))
 				mu.Lock()
 				defer mu.Unlock()
-				results[cluster.Name] = judged
+				verdicts[cluster.Name] = verdict
 				return nil
 			})
 		}
 	}
-	_ = tasks.Wait() // errors are in the results
-	return wanted, results
+	_ = tasks.Wait() // errors are in the verdicts
+	return verdicts
 }
 
-// judgeCluster finds the last authorised version of a cluster. paths are those that the head reads it from.
-func (p *Pass) judgeCluster(ctx context.Context, cluster desired.Cluster, paths []string) result {
-	wanted := Version{Cluster: cluster}
-	entry := p.entryOf(cluster.Name)
-	hasApprovals := slices.ContainsFunc(p.book.reached, func(at point) bool { return at.parseRules().HasApprovals() })
-
-	switch {
-	case p.startErr != nil:
-		return result{reached: []point{{}}, refusal: refusal{commit: p.head, err: p.startErr}}
-	case !hasApprovals, entry.Identity == wanted.identity() && !p.hasCommitsFor(paths, entry.Commit):
-		return p.accept(entry, point{Version: wanted, commit: p.head})
-	}
-
-	authorized, err := p.readEntry(cluster.Name, entry)
-	if err != nil {
-		return result{reached: []point{{}}, entry: entry, refusal: refusal{commit: p.head, err: err}}
-	}
-	return p.walk(ctx, cluster.Name, authorized, wanted, append(paths, folderOf(authorized.Cluster.File)))
-}
-
-// entryOf returns the entry of a cluster or of the rules. A cluster without one has had no version up to the last head.
-func (p *Pass) entryOf(key string) Entry {
-	entry := p.record.Entries[key]
-	entry.Commit = cmp.Or(entry.Commit, p.record.Head)
-	return entry
-}
-
-// describeHold returns the hold of a cluster that lacks approvals, or whose rules do. results has those of all clusters.
-func (p *Pass) describeHold(judged result, wanted desired.Cluster, results map[string]result) (Hold, bool) {
-	authorized := judged.newest()
-	environment := p.Rules.EnvironmentFor(cmp.Or(authorized.Cluster.File, wanted.File))
+// describeHold returns the hold of a cluster that lacks approvals, or whose rules do.
+func (p *Pass) describeHold(verdict clusterVerdict) (Hold, bool) {
+	authorized, wanted := verdict.newest(), verdict.wanted.Cluster
+	book := verdict.book.newest().parseRules()
+	environment := book.EnvironmentFor(cmp.Or(authorized.Cluster.File, wanted.File))
 
 	// The new rules may have a freeze, so the old ones are not enough to go on with.
-	why, since := judged.refusal, judged.entry.HeldSince
-	if book := p.book.refusal; book.isSet() && len(environment.Approvals) > 0 && (book.err == nil || !why.isSet()) {
-		book.missing = "it edits " + rules.File + ", " + book.missing
+	why, since := verdict.refusal, verdict.entry.HeldSince
+	if edit := verdict.book.refusal; edit.isSet() && len(environment.Approvals) > 0 && (edit.err == nil || !why.isSet()) {
+		edit.missing = "it edits " + rules.File + ", " + edit.missing
 		if why.missing != "" {
-			book.missing += "; for the manifests of commit " + printable.ShortHash(why.commit) + ", " + why.missing
+			edit.missing += "; for the manifests of commit " + printable.ShortHash(why.commit) + ", " + why.missing
 		}
-		why, since = book, p.book.entry.HeldSince
+		why, since = edit, cmp.Or(p.record.Entries[RulesKey].HeldSince, since)
 	}
 	if !why.isSet() {
 		return Hold{}, false
 	}
 
-	hold := Hold{Reason: why.describeWait(), Commit: authorized.commit, wanted: Version{Cluster: wanted}.identity()}
-	if authorized.Cluster.Name != "" {
-		hold.Cluster = authorized.Cluster.WithPauseOf(wanted)
-		hold.confirmIn = authorized.Cluster
-	} else if p.trustsStore(wanted, results) {
+	hold := Hold{Reason: why.describeWait(), Commit: authorized.commit, wanted: verdict.wanted, confirmIn: verdict.entry.locate(wanted.Name)}
+	if hold.confirmIn.ConfigBase == "" && p.trustsStore(wanted) {
 		hold.confirmIn = wanted
 	}
-
-	growth := rules.ClusterChange{Path: authorized.Cluster.File, Risks: []diff.Risk{diff.RiskInPlace}}
-	if hold.Cluster.Name != "" && len(p.Rules.RequiredApprovals(rules.Proposal{Changes: []rules.ClusterChange{growth}})) == 0 {
-		hold.Cluster = hold.Cluster.WithGrowthOf(wanted)
+	if authorized.Cluster.Name != "" {
+		hold.Cluster = addFreeGrowth(book, authorized.Cluster, wanted).WithPauseOf(wanted)
 	}
 
 	if why.err == nil {
-		const effect = "apply a commit that lacks its approvals"
-		hold.id = wanted.Confirmations().Request(confirm.ApplyUnapproved, effect, hold.wanted, p.headRules, confirm.TimeFact(since)).ID
+		hold.id = releaseID(verdict.wanted, *cmp.Or(p.headRules, &Version{Rules: verdict.book.newest().Rules}), p.check.findKnown(wanted.Name).Serial)
 		hold.Reason = condition.Of(condition.NotApproved, "commit", printable.ShortHash(why.commit), "why", why.missing, "id", hold.id).
 			WithSince(since)
 	}
 	return hold, true
 }
 
-// trustsStore reports whether an authorised file under approvals names the state store of a new cluster. Otherwise its author could
-// name a bucket of their own, and put the confirmation there.
-func (p *Pass) trustsStore(cluster desired.Cluster, results map[string]result) bool {
-	for _, judged := range results {
-		other := judged.newest().Cluster
-		if other.Name != "" && other.StateStore() == cluster.StateStore() && len(p.Rules.EnvironmentFor(other.File).Approvals) > 0 {
-			return true
-		}
-	}
-	return p.Rules.StateStore == cluster.StateStore()
-}
-
-// listMissing returns the last authorised versions of the clusters that the head lacks, or has with invalid manifests. It drops the
-// entries of those that are deleted.
-func (p *Pass) listMissing(wanted map[string]desired.Cluster) Baseline {
+// listMissing returns the last authorized versions of the clusters that the head lacks, or has with invalid manifests. It drops the
+// entries that no longer protect anything.
+func (p *Pass) listMissing(verdicts map[string]clusterVerdict) Baseline {
 	baseline := Baseline{}
-	known := p.check.Baseline()
+	last := p.check.Baseline()
 	for name, entry := range p.record.Entries {
-		if _, isWanted := wanted[name]; isWanted || name == RulesKey || !p.Rules.HasApprovals() {
+		if _, isWanted := verdicts[name]; isWanted || name == RulesKey || !p.Rules.HasApprovals() {
 			continue
 		}
 
-		authorized := known[name].Version
+		authorized := last[name].Version
 		if authorized.identity() != entry.Identity {
 			read, err := p.readEntry(name, entry)
 			if err != nil {
-				p.check.cfg.Log.Warn("cannot read the last authorised manifests", "cluster", name, "commit", entry.Commit, "error", err)
+				p.check.cfg.Log.Warn("cannot read the last authorized manifests", "cluster", name, "commit", entry.Commit, "error", err)
 				continue
 			}
 			authorized = read.Version

@@ -8,23 +8,17 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// findStart returns a record for a service that has none. Each cluster begins at the commit that was last applied to it. If none has
-// had one, this is a first start, which trusts the head.
+// findStart returns a record for a service that has none. Each cluster begins at the commit that was last applied to it, unless its
+// state store knows better. If none has had one, this is a first start, which trusts the head for the clusters that do not exist yet.
 func (p *Pass) findStart(ctx context.Context) (Record, error) {
 	cfg := p.check.cfg
-	record := Record{Head: p.head, Entries: map[string]Entry{}}
-
-	atHead, _, err := p.readRules(p.head)
-	if err != nil {
-		return record, err
-	}
-	record.Entries[RulesKey] = Entry{Commit: p.head, Identity: atHead.Rules}
-	if !atHead.parseRules().HasApprovals() && !p.hadApprovals() {
-		return record, nil
+	atHead := *cmp.Or(p.headRules, &Version{})
+	record := Record{Head: p.head, Entries: map[string]Entry{RulesKey: {Commit: p.head, Identity: atHead.Rules}}}
+	if p.headErr != nil || (!atHead.parseRules().HasApprovals() && !p.hadApprovals()) {
+		return record, p.headErr
 	}
 
 	store := atHead.parseRules().StateStore
@@ -32,7 +26,7 @@ func (p *Pass) findStart(ctx context.Context) (Record, error) {
 	if err != nil {
 		return record, err
 	}
-	applied, oldest, err := p.listApplied(ctx, units)
+	applied, oldest, err := p.listApplied(ctx, listNames(units))
 	if err != nil {
 		return record, err
 	}
@@ -43,12 +37,30 @@ func (p *Pass) findStart(ctx context.Context) (Record, error) {
 		return record, err
 	}
 
-	for _, name := range listNames(units) {
-		entry := Entry{Commit: cmp.Or(applied[name], record.Head)}
-		if entry.Identity, err = p.findIdentity(name, entry.Commit, store); err != nil {
+	var newest Stored
+	for name, commit := range applied {
+		entry, err := p.readEntryAt(name, cmp.Or(commit, record.Head), store)
+		if err != nil {
 			return record, err
 		}
+		entry.MayExist = entry.MayExist || (commit == "" && cfg.LastHead == "")
+
+		// A store that cannot be read holds only its own cluster, when that is judged.
+		if entry.ConfigBase != "" {
+			if stored, _ := p.check.load(ctx, entry.locate(name)); stored.Serial > newest.Serial {
+				newest = stored
+			}
+		}
+
+		if cfg.IsCommand {
+			entry = Entry{}
+		}
 		record.Entries[name] = entry
+	}
+
+	// Say that a reviewer of the rules has left since. Their edit would fail now, but its verdict is final.
+	if newest.Serial != 0 {
+		record.Entries[RulesKey] = Entry{Commit: newest.RulesCommit, Identity: newest.Rules}
 	}
 	return record, nil
 }
@@ -56,8 +68,8 @@ func (p *Pass) findStart(ctx context.Context) (Record, error) {
 // hadApprovals reports whether an earlier quorate.yaml may have asked for approvals. If none has, a start needs no audit log.
 func (p *Pass) hadApprovals() bool {
 	hasApprovalsAt := func(commit string) bool {
-		book, _, err := p.readRules(commit)
-		return err != nil || book.parseRules().HasApprovals()
+		book, err := p.readRules(commit)
+		return err != nil || (book != nil && book.parseRules().HasApprovals())
 	}
 
 	// An earlier release has applied the rules of its last head.
@@ -71,11 +83,11 @@ func (p *Pass) hadApprovals() bool {
 	})
 }
 
-// listApplied returns the commit that was last applied to each cluster that has one, and the oldest of them that the mirror has.
-func (p *Pass) listApplied(ctx context.Context, units map[string]manifests.Unit) (applied map[string]string, oldest string, _ error) {
+// listApplied returns the commit that was last applied to each cluster, or "", and the oldest of them that the mirror has.
+func (p *Pass) listApplied(ctx context.Context, names []string) (applied map[string]string, oldest string, _ error) {
 	cfg := p.check.cfg
 	applied = map[string]string{}
-	for _, name := range listNames(units) {
+	for _, name := range names {
 		commit, err := cfg.Service.LastApplied(ctx, name)
 		if err != nil {
 			return nil, "", fmt.Errorf("find the commit that was last applied to %s: %w", name, err)
@@ -103,39 +115,54 @@ func (p *Pass) findRulesUpTo(commit string, atHead Version) (Entry, error) {
 		return Entry{Commit: p.head, Identity: atHead.Rules}, nil
 	}
 
-	book, isValid, err := p.readRules(commit)
-	if err != nil || isValid {
-		return Entry{Commit: commit, Identity: book.Rules}, err
-	}
-
-	steps, err := history.ListSteps(gitrepo.Line{}, commit)
-	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) {
-		return Entry{}, err
-	}
-	for _, step := range slices.Backward(steps) {
-		if book, isValid, err = p.readRules(step.Commit); err != nil || isValid {
-			break
+	book, err := p.readRules(commit)
+	if err == nil && book == nil {
+		var steps []gitrepo.Step
+		if steps, err = history.ListSteps(gitrepo.Line{}, commit); errors.Is(err, gitrepo.ErrTooLarge) {
+			err = nil
+		}
+		for i := len(steps) - 1; i >= 0 && book == nil && err == nil; i-- {
+			book, err = p.readRules(steps[i].Commit)
 		}
 	}
-	return Entry{Commit: commit, Identity: book.Rules}, err
+	return Entry{Commit: commit, Identity: cmp.Or(book, &Version{}).Rules}, err
 }
 
-// lostIdentity stands for manifests that were applied, and that the mirror lacks.
-const lostIdentity = "unknown"
+// findEntry returns the entry for a cluster that the service meets for the first time. Another shard may have applied it.
+func (p *Pass) findEntry(ctx context.Context, name string) (Entry, error) {
+	unseen := Entry{Commit: p.record.Head, MayExist: true}
+	if p.check.cfg.IsCommand {
+		unseen.Commit = ""
+	}
+	if !p.book.hasApprovals() {
+		return unseen, nil
+	}
 
-// findIdentity returns the identity of a cluster at a commit, or "" if that has no valid manifests of it.
-func (p *Pass) findIdentity(name, commit, store string) (string, error) {
+	commit, err := p.check.cfg.Service.LastApplied(ctx, name)
+	if err != nil {
+		return Entry{}, fmt.Errorf("find the commit that was last applied to %s: %w", name, err)
+	}
+	if commit == "" {
+		return unseen, nil
+	}
+
+	entry, err := p.readEntryAt(name, commit, p.Rules.StateStore)
+	if entry.MayExist {
+		return unseen, err
+	}
+	return entry, err
+}
+
+// readEntryAt returns the entry for a cluster that is authorized as a commit has it. If the commit is gone, lacks the cluster or deletes
+// it, the cluster counts as new, and may exist.
+func (p *Pass) readEntryAt(name, commit, store string) (Entry, error) {
 	if !p.check.cfg.History.HasCommit(commit) {
-		return lostIdentity, nil
+		return Entry{Commit: commit, MayExist: true}, nil
 	}
 
-	version, _, err := p.readCluster(name, commit, store)
-	return version.identity(), err
-}
-
-func listNames(units map[string]manifests.Unit) (names []string) {
-	for _, unit := range units {
-		names = append(names, unit.Names...)
+	version, err := p.readCluster(name, commit, store)
+	if version == nil || (version.Cluster.Policy.Deletion && commit != p.head) {
+		return Entry{Commit: commit, MayExist: true}, err
 	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
+	return Entry{}.withVersion(*version, commit), nil
 }

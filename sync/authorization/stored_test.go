@@ -8,4 +8,5 @@ import (
 
 func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "authorized.json", Confirmation{})
+	formattest.Check(t, "baseline.json", Stored{})
 }

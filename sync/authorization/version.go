@@ -16,6 +16,8 @@ const RulesKey = "the rules"
 // A Version is what one commit says of one cluster, or of the rules. It is zero if the commit has no such cluster, or no quorate.yaml.
 type Version struct {
 	Cluster desired.Cluster
+	// Files are those that Cluster was read from.
+	Files []desired.File
 	// Rules is the text of a valid quorate.yaml.
 	Rules string
 }
@@ -25,7 +27,7 @@ func FindCluster(units map[string]manifests.Unit, name string) (Version, bool) {
 	for _, unit := range units {
 		for _, cluster := range unit.Clusters {
 			if cluster.Name == name && len(unit.Errors()) == 0 && !unit.NotExpanded {
-				return Version{Cluster: cluster}, true
+				return Version{Cluster: cluster, Files: unit.Files}, true
 			}
 		}
 	}
@@ -42,6 +44,14 @@ func ListEdits(from, to Version) []manifest.Edit {
 
 // Digest identifies the difference between two versions. It is empty if there is none.
 func Digest(from, to Version) string { return manifest.Digest(ListEdits(from, to)...) }
+
+// clusterOrNil returns nil for a version without a cluster.
+func (v Version) clusterOrNil() *desired.Cluster {
+	if v.Cluster.Name == "" {
+		return nil
+	}
+	return &v.Cluster
+}
 
 func (v Version) manifests() manifest.Set {
 	if v.Cluster.Name == "" {

@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
-	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/lists"
@@ -17,19 +14,29 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// A result says how far a cluster, or the rules, are authorised.
+// A result says how far a cluster, or the rules, are authorized.
 type result struct {
-	// reached has the authorised versions, oldest first. It is never empty.
+	// reached has the authorized versions, oldest first. It is never empty.
 	reached []point
+	// settled is the one among them to store, or zero. Free commits before a refused one are not settled: they may be the first of a
+	// rebase, whose pull request the Git host only names at a later poll.
+	settled point
 	// refusal is set unless the last is that of the head.
 	refusal refusal
-	// entry is the one to save.
-	entry Entry
+	// pulls are the pull requests whose approvals have counted.
+	pulls []approvedMerge
+	// waiting are the merges that have passed by themselves, behind one that has not.
+	waiting []passedMerge
 }
 
 func (r result) newest() point { return r.reached[len(r.reached)-1] }
 
-// A refusal is why a commit is not authorised: it lacks approvals, or err keeps that from being known.
+// hasApprovals reports whether any of the rules that a result has reached asks for approvals.
+func (r result) hasApprovals() bool {
+	return slices.ContainsFunc(r.reached, func(at point) bool { return at.parseRules().HasApprovals() })
+}
+
+// A refusal is why a commit is not authorized: it lacks approvals, or err keeps that from being known.
 type refusal struct {
 	commit  string
 	missing string
@@ -42,286 +49,330 @@ func (r refusal) describeWait() condition.Condition {
 	return condition.Of(condition.ApprovalsUnchecked, "commit", printable.ShortHash(r.commit), "why", r.err)
 }
 
-// accept returns the result for a head that is authorised.
-func (p *Pass) accept(entry Entry, reached ...point) result {
-	used := entry.Used[max(0, len(entry.Used)-maxUsed):]
-	return result{reached: reached, entry: Entry{Commit: p.head, Identity: reached[len(reached)-1].identity(), Used: used}}
+// A passedMerge is a difference that needed nothing, or had its approvals.
+type passedMerge struct {
+	edits []manifest.Edit
+	// subjects are what was approved, and approved says where. Both are empty if it was free.
+	subjects []rules.Subject
+	approved []approvedMerge
+	// grown are the groups whose maxSize it raises.
+	grown []string
 }
 
-// A walk goes through the versions of one cluster, or of the rules.
+// accept returns the result for a head that is authorized.
+func (p *Pass) accept(wanted Version) result {
+	at := point{Version: wanted, commit: p.head}
+	return result{reached: []point{at}, settled: at}
+}
+
+// A walk goes through the merges of one cluster, or of the rules.
 type walk struct {
 	*Pass
-	key    string
-	points []point
-	// reached has the indexes of the authorised points.
-	reached []int
-	entry   Entry
-	// credits are the differences that have passed since the last authorised point, oldest first.
-	credits []credit
-	// lastMade has, by the digest of an edit, the index of the last point that makes it.
-	lastMade map[string]int
+	key string
+	// paths are those that the version is read from.
+	paths []string
+	// book has the cluster's authorized rules, oldest first. It is empty for the rules themselves.
+	book []point
+	// used and usedHeads are the pull requests that have counted before. approved are verdicts of earlier passes.
+	used      []int
+	usedHeads []string
+	approved  []approvedMerge
+
+	result
+	merges []merge
+	// assessed has the risks that kops has found, by the identities of two versions.
+	assessed map[[2]string]Assessment
 }
 
-// A credit is a merge that has passed by itself, behind one that did not. Say Ann's approved upgrade is merged just after Eve's push.
-// Once that push is reverted, all that is left is the upgrade, and it must not need its approvals again.
-type credit struct {
-	// to is the index of the point at which it ends.
-	to    int
-	edits []manifest.Edit
-	// subjects are what was approved, and pulls where.
-	subjects []rules.Subject
-	pulls    []int
-}
-
-// redeem returns the pull requests of the credits, if they add up to the difference between two versions, and cover its risks. What was
-// free may have been reverted since. What was approved must be there in full.
-func (w *walk) redeem(before, after Version, subjects []rules.Subject) (pulls []int, isCovered bool) {
-	net := ListEdits(before, after)
-	isKept := func(edit manifest.Edit) bool {
-		return slices.ContainsFunc(net, func(other manifest.Edit) bool {
-			common := min(len(edit.Path), len(other.Path))
-			return slices.Equal(edit.Path[:common], other.Path[:common])
-		})
+// run returns the last authorized version on the way from start to wanted.
+//
+// A merge passes if it needs nothing, or if that very difference had its approvals. Behind one that fails, a version is authorized if
+// its difference from the last authorized one passes, as after a revert or an approved release.
+func (w *walk) run(ctx context.Context, start point, wanted Version) result {
+	w.result = result{reached: []point{start}, settled: start}
+	if !start.isUnknown && len(ListEdits(start.Version, wanted)) == 0 && !w.hasCommitsFor(w.paths, start.commit) {
+		return w.accept(wanted)
 	}
 
-	var replayed any = before.fields()
-	for _, earned := range w.credits {
-		for _, edit := range earned.edits {
-			if len(earned.pulls) > 0 || isKept(edit) {
-				replayed = edit.Apply(replayed)
-			}
-		}
-		subjects = lists.Subtract(subjects, earned.subjects)
-		pulls = append(pulls, earned.pulls...)
+	// Most commits need no approval, and then the Git host is not asked.
+	var err error
+	w.merges, err = w.listChanges(start, wanted)
+	if err == nil && !w.areFree(ctx, start) {
+		w.merges, err = w.joinByPull(ctx, w.merges)
+	}
+	if err != nil {
+		w.refusal = refusal{commit: w.head, err: err}
+		return w.result
 	}
 
-	remaining := manifest.Edit{Old: replayed, New: after.fields()}.Leaves(manifest.Fields)
-	return pulls, len(subjects) == 0 && len(remaining) == 0
-}
-
-// walk returns the last authorised version on the way to wanted. A version is authorised if the difference from an authorised one
-// needs nothing, or had its approvals. That one is usually the one before. It is an earlier one after a revert of what was held, and after a rebase,
-// whose commits were approved together.
-func (p *Pass) walk(ctx context.Context, key string, authorized point, wanted Version, paths []string) result {
-	w := walk{Pass: p, key: key, reached: []int{0}, entry: p.entryOf(key)}
-	w.entry.Used = slices.Clone(w.entry.Used)
-	if !authorized.isLost && len(ListEdits(authorized.Version, wanted)) == 0 && !p.hasCommitsFor(paths, authorized.commit) {
-		authorized.Version = wanted
-		return p.accept(w.entry, authorized)
-	}
-
-	var why refusal
-	w.points, why.err = p.listPoints(key, authorized, wanted, paths)
-	if why.err != nil {
-		why.commit = p.head
-		return result{reached: []point{authorized}, refusal: why, entry: w.entry}
-	}
-
-	w.lastMade = map[string]int{}
-	for to := 1; to < len(w.points); to++ {
-		for _, edit := range ListEdits(w.points[to-1].Version, w.points[to].Version) {
-			w.lastMade[manifest.Digest(edit)] = to
-		}
-	}
-
-	for to := 1; to < len(w.points); to++ {
+	var refused []refusedMerge
+	for i, m := range w.merges {
 		watchdog.Heartbeat(ctx)
-		switch latest := w.reach(ctx, to); {
-		case !latest.isSet():
-			why = refusal{}
-		case !why.isSet() || latest.err != nil:
-			why = latest
-		}
-	}
-
-	judged := result{refusal: why, entry: w.entry}
-	for _, i := range w.reached {
-		judged.reached = append(judged.reached, w.points[i])
-	}
-	if !why.isSet() {
-		return p.accept(w.entry, judged.reached...)
-	}
-
-	if why.err == nil && judged.entry.HeldSince.IsZero() {
-		judged.entry.HeldSince = time.Now().UTC().Truncate(time.Second)
-	}
-	return judged
-}
-
-// reach authorises a point, or returns why the difference from the newest authorised one does not pass.
-func (w *walk) reach(ctx context.Context, to int) (why refusal) {
-	for _, from := range slices.Backward(w.listStarts()) {
-		judged := w.judge(ctx, from, to)
-		if judged.isSet() {
-			if !why.isSet() || judged.err != nil {
-				why = judged.refusal
-			}
+		waited := len(w.waiting)
+		passed, why := w.judgeNext(ctx, m, w.merges[i+1:])
+		if why.isSet() {
+			refused = append(refused, refusedMerge{merge: m, why: why, passesAlone: len(w.waiting) > waited})
 			continue
 		}
 
-		// The entry does not follow a version that was free. It may be the first commit of a rebase, whose pull request the Git host
-		// only names at a later poll.
-		if len(judged.pulls) > 0 || w.key == RulesKey {
-			w.entry = Entry{Commit: w.points[to].commit, Identity: w.points[to].identity(), Used: append(w.entry.Used, judged.pulls...)}
+		counted := len(w.pulls)
+		for _, part := range append(w.waiting, passed) {
+			w.pulls = append(w.pulls, lists.Subtract(part.approved, w.pulls)...)
 		}
-		w.reached = append(w.reached, to)
-		w.credits = nil
-		return refusal{}
+		w.reached = append(w.reached, point{Version: m.after, commit: m.commit})
+		if len(w.pulls) > counted || w.key == RulesKey {
+			w.settled = w.newest()
+		}
+		refused, w.waiting = nil, nil
 	}
 
-	why.err = cmp.Or(why.err, w.takeBackRebase(ctx, to))
-
-	// A rebase adds several commits, which pass only together.
-	for from := to - 1; from > w.reached[len(w.reached)-1] && to-from <= maxRebased; from-- {
-		alone := w.judge(ctx, from, to)
-		why.err = cmp.Or(why.err, alone.err)
-		if !alone.isSet() {
-			w.credits = append(slices.DeleteFunc(w.credits, func(earned credit) bool { return earned.to > from }), alone.credit)
-			break
-		}
+	if len(refused) > 0 {
+		w.refusal = blame(refused, ListEdits(w.newest().Version, wanted))
+		return w.result
 	}
-	return why
+	w.reached[len(w.reached)-1].Version = wanted // it may differ in comments
+	w.settled = point{Version: wanted, commit: w.head}
+	return w.result
 }
 
-// listStarts returns the authorised points at which a merge may have begun. None begins before a merge that had its approvals.
-func (w *walk) listStarts() []int {
-	approved := slices.IndexFunc(w.reached, func(i int) bool { return w.points[i].commit == w.entry.Commit })
-	return w.reached[max(0, approved, len(w.reached)-maxRebased):]
+// A refusedMerge is one after which the version is not authorized.
+type refusedMerge struct {
+	merge
+	why refusal
+	// passesAlone is set if it only waits for an earlier one.
+	passesAlone bool
 }
 
-// newQuery describes the difference between two points, apart from its needs.
-func (w *walk) newQuery(from, to int) Query {
-	after := w.points[to]
-	edits := ListEdits(w.points[from].Version, after.Version)
-
-	// Say a push opens SSH, is reverted together with a new tag, and another push opens it again. The pull request that releases the
-	// second has shown the same difference as the first. If the first used that approval up, the cluster would stay held.
-	isMadeAgain := len(edits) > 0 && lists.Every(edits, func(edit manifest.Edit) bool { return w.lastMade[manifest.Digest(edit)] > to })
-	returns := slices.ContainsFunc(w.points[to+1:], func(later point) bool { return later.identity() == after.identity() })
-
-	query := Query{
-		Key:     w.key,
-		Digest:  manifest.Digest(edits...),
-		Head:    w.head,
-		Commits: after.merges,
-		Recurs:  isMadeAgain || returns,
-		Used:    w.entry.Used,
+// blame returns the refusal to report: one that leaves the verdict open, or else that of the first merge which has not been reverted.
+// held are the edits that are not authorized.
+func blame(refused []refusedMerge, held []manifest.Edit) refusal {
+	if i := slices.IndexFunc(refused, func(r refusedMerge) bool { return r.why.err != nil }); i >= 0 {
+		return refused[i].why
 	}
-	if from < w.reached[len(w.reached)-1] {
-		query.FirstCommits = w.points[from+1].merges
-	}
-	return query
-}
 
-// takeBackRebase makes the first commits of a rebase fail with its last. Say a pull request raises maxSize, and then opens SSH. If the
-// first commit stayed authorised, the revert of the pull request would lower maxSize, and be held too.
-func (w *walk) takeBackRebase(ctx context.Context, to int) error {
-	starts := w.listStarts()
-	for _, from := range slices.Backward(starts[:len(starts)-1]) {
-		isOne, err := w.check.cfg.Reviews.IsOneMerge(ctx, w.newQuery(from, to))
-		if isOne {
-			w.reached = w.reached[:slices.Index(w.reached, from)+1]
-		}
-		if isOne || err != nil {
-			return err
+	for _, r := range refused {
+		stands := slices.ContainsFunc(ListEdits(r.before, r.after), func(edit manifest.Edit) bool { return overlaps(edit, held) })
+		if stands && !r.passesAlone {
+			return r.why
 		}
 	}
-	return nil
+	return refused[len(refused)-1].why
 }
 
-// A verdict is the result for one difference. It has passed unless its refusal is set.
-type verdict struct {
-	refusal
-	credit
+// overlaps reports whether one of the others is of the same field as an edit, of a part of it, or of its parent.
+func overlaps(edit manifest.Edit, others []manifest.Edit) bool {
+	return slices.ContainsFunc(others, func(other manifest.Edit) bool {
+		common := min(len(edit.Path), len(other.Path))
+		return slices.Equal(edit.Path[:common], other.Path[:common])
+	})
 }
 
-// judge decides on the difference between two points.
-func (w *walk) judge(ctx context.Context, from, to int) verdict {
-	before, after := w.points[from], w.points[to]
-	refused := func(missing string, err error) verdict {
-		return verdict{refusal: refusal{commit: after.commit, missing: missing, err: err}}
+// areFree reports whether none of the commits needs an approval by itself.
+func (w *walk) areFree(ctx context.Context, start point) bool {
+	return !start.isUnknown && lists.Every(w.merges, func(m merge) bool {
+		needs, mayNeed, err := w.listNeeds(ctx, point{Version: m.before}, m)
+		return err == nil && len(needs)+len(mayNeed) == 0
+	})
+}
+
+// judgeNext decides whether the version after a merge is authorized. later are the merges that follow.
+func (w *walk) judgeNext(ctx context.Context, m merge, later []merge) (passedMerge, refusal) {
+	newest := w.newest()
+	used := w.listUsed()
+
+	// Say that Ann's approved upgrade is merged just after Eve's push. Once that push is reverted, all that is left is the upgrade, and
+	// it must not need its approvals again.
+	if isBehind := newest.isUnknown || len(ListEdits(newest.Version, m.before)) > 0; isBehind {
+		alone, aloneWhy := w.judgeAlone(ctx, m, later, used)
+		if !aloneWhy.isSet() {
+			w.waiting = append(w.waiting, alone)
+		}
+
+		passed, why := w.judge(ctx, newest, m, later, used, w.waiting)
+		if why.isSet() {
+			why.err = cmp.Or(why.err, aloneWhy.err)
+		}
+		return passed, why
 	}
 
-	edits := ListEdits(before.Version, after.Version)
-	query := w.newQuery(from, to)
-
-	var err error
-	query.Needs, query.MayNeed, err = w.listNeeds(ctx, before, after, len(edits) > 0)
-	switch {
-	case errors.Is(err, ErrUnrenderable):
-		return refused(err.Error(), nil)
-	case err != nil:
-		return refused("", err)
+	passed, why := w.judgeAlone(ctx, m, later, used)
+	if !why.isSet() || m.pull != 0 || w.settled.identity() == newest.identity() {
+		return passed, why
 	}
 
-	passed := verdict{credit: credit{to: to, edits: edits}}
-	for _, need := range slices.Concat(query.Needs, query.MayNeed) {
+	// The Git host may not have indexed a rebase yet, whose first commits were free. The comment on its pull request has shown the sum.
+	sum, sumWhy := w.judge(ctx, w.settled, m, later, used, nil)
+	if !sumWhy.isSet() && len(sum.approved) > 0 {
+		return sum, refusal{}
+	}
+	why.err = cmp.Or(why.err, sumWhy.err)
+	return passedMerge{}, why
+}
+
+// listUsed returns the pull requests that must not count again.
+func (w *walk) listUsed() []int {
+	used := slices.Clone(w.used)
+	for _, pull := range w.pulls {
+		used = append(used, pull.Number)
+	}
+	for _, waiting := range w.waiting {
+		for _, pull := range waiting.approved {
+			used = append(used, pull.Number)
+		}
+	}
+	return used
+}
+
+// judgeAlone decides on the difference that one merge has made.
+//
+// A merge commit without a pull request may bring some. Say that Ann runs git pull in a stale clone, and pushes. The merges that
+// her colleagues have made meanwhile are then in her second parent.
+func (w *walk) judgeAlone(ctx context.Context, m merge, later []merge, used []int) (passedMerge, refusal) {
+	before := point{Version: m.before}
+	passed, why := w.judge(ctx, before, m, later, used, nil)
+	if !why.isSet() || m.pull != 0 {
+		return passed, why
+	}
+
+	var parts []passedMerge
+	for _, side := range m.sides {
+		brought, err := w.listSide(ctx, m.parent, side)
+		why.err = cmp.Or(why.err, err)
+
+		for i, other := range brought {
+			watchdog.Heartbeat(ctx)
+			part, partWhy := w.judgeAlone(ctx, other, slices.Concat(brought[i+1:], later), used)
+			why.err = cmp.Or(why.err, partWhy.err)
+			if partWhy.isSet() {
+				continue
+			}
+
+			parts = append(parts, part)
+			for _, pull := range part.approved {
+				used = append(slices.Clip(used), pull.Number)
+			}
+		}
+	}
+
+	if len(parts) > 0 {
+		if sum, sumWhy := w.judge(ctx, before, m, later, used, parts); !sumWhy.isSet() {
+			return sum, refusal{}
+		}
+	}
+	return passedMerge{}, why
+}
+
+// judge decides on the difference between a version and the result of a merge. parts are merges in between that have passed.
+func (w *walk) judge(ctx context.Context, from point, m merge, later []merge, used []int, parts []passedMerge) (passedMerge, refusal) {
+	needs, mayNeed, err := w.listNeeds(ctx, from, m)
+	if errors.Is(err, ErrUnrenderable) {
+		return passedMerge{}, refusal{commit: m.commit, missing: err.Error()}
+	}
+	if err != nil {
+		return passedMerge{}, refusal{commit: m.commit, err: err}
+	}
+
+	passed := passedMerge{edits: ListEdits(from.Version, m.after), grown: listGrown(from.Version, m.after)}
+	for _, need := range slices.Concat(needs, mayNeed) {
 		passed.subjects = append(passed.subjects, need.Subject)
 	}
-
-	// Say an approved merge closes SSH, and a push opens it again before the next poll. Together they change nothing, and need nothing.
-	newest := w.reached[len(w.reached)-1]
-	if len(passed.subjects) == 0 && from < newest {
-		if isOne, err := w.check.cfg.Reviews.IsOneMerge(ctx, query); !isOne {
-			return refused("it takes back an authorised change", err)
-		}
-	}
 	if len(passed.subjects) == 0 {
-		return passed
-	}
-	if pulls, isCovered := w.redeem(before.Version, after.Version, passed.subjects); isCovered && from == newest {
-		passed.pulls = pulls
-		return passed
+		return passed, refusal{}
 	}
 
-	approval, err := w.check.cfg.Reviews.FindApproval(ctx, query)
-	if err != nil || approval.Missing != "" {
-		return refused(approval.Missing, err)
+	if addUpTo(parts, from.Version, m.after, passed.subjects) {
+		for _, part := range parts {
+			passed.approved = append(passed.approved, part.approved...)
+		}
+		return passed, refusal{}
 	}
-	passed.pulls = []int{approval.Number}
-	return passed
+
+	digest := manifest.Digest(passed.edits...)
+	if i := slices.IndexFunc(w.approved, func(a approvedMerge) bool { return a.Commit == m.commit && a.Digest == digest }); i >= 0 && !from.isUnknown {
+		passed.approved = []approvedMerge{w.approved[i]}
+		return passed, refusal{}
+	}
+
+	approval, err := w.check.cfg.Reviews.FindApproval(ctx, Query{
+		Key: w.key, Digest: digest, Needs: needs, MayNeed: mayNeed,
+		Head: w.head, Parent: m.parent, Pull: m.pull, Recurs: recurs(passed.edits, m.after, later),
+		Used: used, UsedHeads: w.usedHeads,
+	})
+	if err != nil || approval.Missing != "" {
+		return passedMerge{}, refusal{commit: m.commit, missing: approval.Missing, err: err}
+	}
+	passed.approved = []approvedMerge{{Commit: m.commit, Digest: digest, Number: approval.Number, Head: approval.Head}}
+	return passed, refusal{}
 }
 
-// listNeeds returns [Query.Needs] and [Query.MayNeed], by the rules that were authorised when the difference was completed.
-func (w *walk) listNeeds(ctx context.Context, before, after point, differs bool) (needs, mayNeed rules.Needs, _ error) {
-	if !differs {
-		return nil, nil, nil
-	}
-	if w.key == RulesKey {
-		// Rules that are not authorised themselves would let their own successor pass.
-		current := w.points[w.reached[len(w.reached)-1]]
-		return current.parseRules().RequiredApprovals(rules.Proposal{ChangesRules: true}), nil, nil
+// listNeeds returns [Query.Needs] and [Query.MayNeed], by the rules that were authorized when the merge began.
+func (w *walk) listNeeds(ctx context.Context, from point, m merge) (needs, mayNeed rules.Needs, _ error) {
+	if w.key != RulesKey {
+		return listClusterNeeds(w.rulesAt(cmp.Or(m.parent, m.commit)), from, m.after, func() (Assessment, error) { return w.assess(ctx, from.Version, m.after) })
 	}
 
-	book := rulesAt(w.check.cfg.History, w.book.reached, cmp.Or(after.parent, after.commit))
-	require := func(change rules.ClusterChange) rules.Needs {
-		change.Cluster, change.Path = w.key, after.Cluster.File
-		proposal := rules.Proposal{Changes: []rules.ClusterChange{change}}
-		if before.Cluster.Name != "" {
-			proposal.Manifests = map[string]string{w.key: before.Cluster.File}
-		}
-		return book.RequiredApprovals(proposal)
+	// Rules that are not authorized themselves would let their own successor pass.
+	return listRulesNeeds(w.newest().parseRules(), from.Version, m.after), nil, nil
+}
+
+// assess runs kops once for each pair of versions.
+func (w *walk) assess(ctx context.Context, from, to Version) (Assessment, error) {
+	key := [2]string{from.identity(), to.identity()}
+	if assessed, isKnown := w.assessed[key]; isKnown {
+		return assessed, nil
 	}
 
-	// kops need not run where no risk needs an approval, or for a pause.
-	atMost := require(rules.ClusterChange{Risks: diff.Risks()[1:]})
-	onlyPauses := before.Cluster.SpecDigest == after.Cluster.SpecDigest && before.Cluster.File == after.Cluster.File &&
-		len(lists.Subtract(after.Cluster.Policy.Confirm, before.Cluster.Policy.Confirm)) == 0
-	if len(atMost) == 0 || onlyPauses {
-		return nil, nil, nil
-	}
-
-	var base *desired.Cluster
-	if before.Cluster.Name != "" {
-		base = &before.Cluster
-	}
-	assessed, err := w.check.cfg.Reviews.Assess(ctx, base, after.Cluster)
+	assessed, err := w.check.cfg.Reviews.Assess(ctx, from.clusterOrNil(), to.Cluster)
 	if err != nil {
-		return nil, nil, err
+		return Assessment{}, err
 	}
+	if w.assessed == nil {
+		w.assessed = map[[2]string]Assessment{}
+	}
+	w.assessed[key] = assessed
+	return assessed, nil
+}
 
-	if assessed.DependsOnAWS || before.isLost {
-		mayNeed = atMost
+// addUpTo reports whether merges that have passed make the difference between two versions, and cover its risks. What was free may
+// have been reverted since. What was approved must be there in full.
+func addUpTo(parts []passedMerge, before, after Version, subjects []rules.Subject) bool {
+	net := ListEdits(before, after)
+	var replayed any = before.fields()
+	for _, part := range parts {
+		for _, edit := range part.edits {
+			if len(part.approved) > 0 || overlaps(edit, net) {
+				replayed = edit.Apply(replayed)
+			}
+		}
+		subjects = lists.Subtract(subjects, part.subjects)
 	}
-	return require(assessed.ClusterChange), mayNeed, nil
+	return len(subjects) == 0 && len(manifest.Edit{Old: replayed, New: after.fields()}.Leaves(manifest.Fields)) == 0
+}
+
+// recurs reports whether later merges lead to the same version, or make the same edits again.
+//
+// Say that a push opens SSH, is reverted, and another push opens it again. The pull request that releases the second has shown the same
+// difference as the first. If the first used that approval up, the cluster would stay held.
+func recurs(edits []manifest.Edit, version Version, later []merge) bool {
+	madeAgain := map[string]bool{}
+	for _, m := range later {
+		if m.after.identity() == version.identity() {
+			return true
+		}
+		for _, edit := range ListEdits(m.before, m.after) {
+			madeAgain[manifest.Digest(edit)] = true
+		}
+	}
+	return len(edits) > 0 && lists.Every(edits, func(edit manifest.Edit) bool { return madeAgain[manifest.Digest(edit)] })
+}
+
+// listGrown returns the groups of workers whose maxSize is higher in the second version.
+func listGrown(before, after Version) (groups []string) {
+	sizes := before.Cluster.WorkerSizes()
+	for group, size := range after.Cluster.WorkerSizes() {
+		if size.Max > sizes[group].Max {
+			groups = append(groups, group)
+		}
+	}
+	return groups
 }

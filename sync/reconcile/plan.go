@@ -47,6 +47,16 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 		return run, result
 	}
 
+	if result.lineage, result.Err = run.findLineage(ctx, planned.Accepted.Service); result.Err != nil {
+		return run, result
+	}
+
+	// Not even more workers are taken from another history.
+	if result.lineage == unrelated {
+		if result.Verdict = run.checkHistory(planned, unrelated); result.Verdict != nil {
+			return run, result
+		}
+	}
 	if req.Hold.IsSet() {
 		result.Verdict, result.growth = run.hold(planned)
 		return run, result
@@ -55,7 +65,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 	// The rules count a cluster as busy once they allow its plan, so they are asked last.
 	result.Verdict = requireConfirmation(req.Source, planned)
 	if result.Verdict == nil {
-		result.Verdict = run.checkHistory(planned)
+		result.Verdict = run.checkHistory(planned, result.lineage)
 	}
 	switch {
 	case result.Verdict == nil:

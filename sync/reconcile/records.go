@@ -125,30 +125,11 @@ func listPartsAhead(result Result) drift.Parts {
 // saveSettings writes the cluster's settings if they have changed.
 func (run reconcileRun) saveSettings(ctx context.Context, result Result) error {
 	next := nextSettings(run.Cluster, result)
-	next.Service = run.nextServiceRevision(result.Planned.Accepted.Service, result.AppliesManifests())
+	next.Service = run.nextServiceRevision(result.Planned.Accepted.Service, result.lineage, result.AppliesManifests())
 	if cmp.Equal(next, result.Planned.Accepted, cmpopts.EquateEmpty()) {
 		return nil
 	}
 	return run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) { *stored = next })
-}
-
-// nextServiceRevision returns the commit that a clone must have for quorate apply, and the branch for a destructive plan. A commit that
-// leaves the cluster's manifests as they are does not move it, unless a force push has put it in its place. A force push with other
-// manifests moves it only once those are applied. Otherwise the next reconcile would no longer ask for its confirmation.
-func (run reconcileRun) nextServiceRevision(last desired.Revision, appliesManifests bool) desired.Revision {
-	if isService := run.Source.TracksDrift(); !isService {
-		return last
-	}
-
-	isSame := last.Digest == run.Cluster.Digest
-	moves := !isSame
-	if run.hasLost(last) {
-		moves = isSame || appliesManifests
-	}
-	if !moves {
-		return last
-	}
-	return desired.Revision{Commit: run.Commit, Digest: run.Cluster.Digest}
 }
 
 // nextSettings returns the settings of the manifests if their plan is about to be applied. Otherwise it returns the accepted

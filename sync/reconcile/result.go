@@ -32,6 +32,8 @@ type Result struct {
 	// Err is why there is no plan, or why it could not be started. The cluster may still have been observed and repaired.
 	Err error
 
+	// lineage is empty unless the reconcile has a plan that it may apply.
+	lineage lineage
 	// nodes are the Kubernetes nodes as they were observed.
 	nodes actual.Nodes
 	// damaged is what the observation could not read of Quorate's own state.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/promotion"
@@ -42,23 +41,6 @@ func requireConfirmation(source Source, planned planning.Planned) *rules.Verdict
 		return &rules.Verdict{Answer: rules.Refuse, Reason: why}
 	}
 	return nil
-}
-
-// checkHistory returns a verdict that blocks a destructive plan after a force push until that is confirmed, and otherwise nil.
-func (run reconcileRun) checkHistory(planned planning.Planned) *rules.Verdict {
-	last := planned.Accepted.Service
-	if last.Digest == run.Cluster.Digest || !run.hasLost(last) {
-		return nil
-	}
-	if why := planned.ConfirmRewrite(); why.IsSet() {
-		return &rules.Verdict{Answer: rules.Refuse, Reason: why}
-	}
-	return nil
-}
-
-// hasLost reports whether the history of the reconcile's commit lacks an earlier one of the service.
-func (run reconcileRun) hasLost(last desired.Revision) bool {
-	return last.Commit != "" && run.Commit != "" && !run.Source.IsInHistory(run.Commit, last.Commit)
 }
 
 // sparesGrowth are the missing confirmations that do not keep workers from being added.

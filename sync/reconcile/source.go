@@ -22,6 +22,10 @@ type Source interface {
 	ConfirmCommit(ctx context.Context, commit string) error
 	// IsInHistory reports whether older is the commit or one of its ancestors.
 	IsInHistory(commit, older string) bool
+	// FindRoot returns the first commit of a commit's history, or "" if that cannot be read.
+	FindRoot(commit string) string
+	// IsConfirmed reports whether an operator has given an ID to quorate apply, for the service to find.
+	IsConfirmed(ctx context.Context, c desired.Cluster, id string) (bool, error)
 	// HealthChecks returns the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster. An error means that the
 	// rules are invalid.
 	HealthChecks(c desired.Cluster) (rules.HealthChecks, error)
@@ -58,6 +62,14 @@ func (Operator) ConfirmCommit(context.Context, string) error { return nil }
 
 // IsInHistory returns true, because a command checks its clone before it begins.
 func (Operator) IsInHistory(string, string) bool { return true }
+
+// FindRoot returns no commit.
+func (Operator) FindRoot(string) string { return "" }
+
+// IsConfirmed returns false, because a command reads its own flags.
+func (Operator) IsConfirmed(context.Context, desired.Cluster, string) (bool, error) {
+	return false, nil
+}
 
 // HealthChecks returns no checks.
 func (Operator) HealthChecks(desired.Cluster) (rules.HealthChecks, error) {

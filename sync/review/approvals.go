@@ -213,11 +213,11 @@ func (s *Service) judge(ctx context.Context, res reviewResult, pulls []reviewedP
 		return verdict{state: commitstatus.Success, why: noCondition("no approval is needed")}
 	}
 
-	approvers, err := s.findApprovers(ctx, pulls)
+	approvers, err := findApprovers(ctx, s.cfg.Host, pulls)
 	if err != nil {
 		return unknownVerdict(err)
 	}
-	unreadable, err := s.addTeams(ctx, approvers, rules.Teams(required))
+	unreadable, err := addTeams(ctx, s.cfg.Host, approvers, rules.Teams(required))
 	if err != nil {
 		return unknownVerdict(err)
 	}
@@ -255,7 +255,7 @@ func checkRequirements(required rules.Needs, approvers []rules.Approver, unreada
 }
 
 // findApprovers returns the users who have approved any of the pull requests, sorted by name.
-func (s *Service) findApprovers(ctx context.Context, pulls []reviewedPull) ([]rules.Approver, error) {
+func findApprovers(ctx context.Context, gitHost host.Host, pulls []reviewedPull) ([]rules.Approver, error) {
 	byName := map[string]rules.Approver{}
 	for _, pull := range pulls {
 		for _, review := range pull.reviews {
@@ -263,7 +263,7 @@ func (s *Service) findApprovers(ctx context.Context, pulls []reviewedPull) ([]ru
 				continue
 			}
 
-			objection, err := host.CheckApproval(ctx, s.cfg.Host, pull.pr, pull.shown.carryToHead(review))
+			objection, err := host.CheckApproval(ctx, gitHost, pull.pr, pull.shown.carryToHead(review))
 			if err != nil {
 				return nil, fmt.Errorf("find who approved #%d: %w", pull.pr.Number, err)
 			}
@@ -284,10 +284,10 @@ func (s *Service) findApprovers(ctx context.Context, pulls []reviewedPull) ([]ru
 
 // addTeams gives each approver those of the teams that they are in. It returns the error of each team that the Git host does not
 // know or does not show.
-func (s *Service) addTeams(ctx context.Context, approvers []rules.Approver, teams []string) (map[string]error, error) {
+func addTeams(ctx context.Context, gitHost host.Host, approvers []rules.Approver, teams []string) (map[string]error, error) {
 	unreadable := map[string]error{}
 	for _, team := range teams {
-		members, err := s.cfg.Host.TeamMembers(ctx, team)
+		members, err := gitHost.TeamMembers(ctx, team)
 		if errors.Is(err, host.ErrRefused) || errors.Is(err, host.ErrNotFound) {
 			unreadable[team] = err
 			continue
@@ -365,6 +365,9 @@ func (res reviewResult) proposal() rules.Proposal {
 	for _, c := range res.impact.changes {
 		if c.removed {
 			continue
+		}
+		if res.impact.baseline[c.name].IsUnknown {
+			p.Unknown = append(p.Unknown, c.name)
 		}
 		p.Changes = append(p.Changes, rules.ClusterChange{
 			Cluster: c.name,

@@ -24,6 +24,8 @@ type Repository interface {
 	Fetch(ctx context.Context, ref, want string) (commit string, err error)
 	Merge(base, head string) (gitrepo.MergeResult, error)
 	MergeBase(base, head string) (commit string, err error)
+	HasOriginal(base, head, commit string) (bool, error)
+	FindHeadAt(head string, at time.Time) (commit string, err error)
 	Units(commit, dir string) (layout.Listing, error)
 	File(commit, path string) ([]byte, error)
 }

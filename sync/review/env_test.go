@@ -294,6 +294,10 @@ func (*fakeEnv) Protection(context.Context, string) (host.Protection, error) {
 	return host.Protection{}, nil
 }
 
+func (*fakeEnv) HasOriginal(string, string, string) (bool, error) { return false, nil }
+
+func (*fakeEnv) FindHeadAt(head string, _ time.Time) (string, error) { return head, nil }
+
 func (*fakeEnv) MergeBase(string, string) (string, error) { return hash("a"), nil }
 
 func (d *fakeEnv) RequiresStatus(context.Context, string, string) (bool, error) {

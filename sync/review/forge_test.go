@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -35,16 +36,21 @@ type forge struct {
 	// closed has the pull requests that are no longer open, and mergedBy the number of the one that the host names for a commit.
 	closed   map[int]host.PullRequest
 	mergedBy map[string]int
+	// reviewer approves the pull requests. files has the manifest of each cluster that has been moved.
+	reviewer string
+	files    map[string]string
 	// api answers the check of approvals. It is the forge itself, unless a test replaces it.
 	api host.Host
 
-	branch  *manifests.Branch
-	reader  *manifests.Reader
-	service *Service
-	check   *authorization.Check
-	record  authorization.Record
-	// applied has the commit whose manifests each cluster runs, as its own state store would.
-	applied map[string]string
+	branch *manifests.Branch
+	// reader reads path, the service's folder, and all the whole repository.
+	reader, all *manifests.Reader
+	path        string
+	service     *Service
+	check       *authorization.Check
+	record      authorization.Record
+	// applied has the commit whose manifests each cluster runs, as the audit log would, and running has their digest.
+	applied, running map[string]string
 }
 
 // A mergeStyle is one of the buttons that merge a pull request.
@@ -77,7 +83,8 @@ environments:
 func newForge(t *testing.T, kind host.Kind, clusters ...string) *forge {
 	f := &forge{
 		fakeEnv: newFakeEnv(t), t: t, kind: kind, dir: t.TempDir(), cache: t.TempDir(),
-		closed: map[int]host.PullRequest{}, mergedBy: map[string]int{}, applied: map[string]string{},
+		closed: map[int]host.PullRequest{}, mergedBy: map[string]int{}, applied: map[string]string{}, running: map[string]string{},
+		reviewer: "ada", files: map[string]string{},
 	}
 	f.api, f.kops = f, previewingKops{sketchtest.New(t)}
 
@@ -101,6 +108,42 @@ func (k previewingKops) Preview(ctx context.Context, c desired.Cluster) (desired
 }
 
 func manifestPath(cluster string) string { return cluster + "/cluster.yaml" }
+
+// fileOf returns the manifest of a cluster on the branch.
+func (f *forge) fileOf(cluster string) string { return cmp.Or(f.files[cluster], manifestPath(cluster)) }
+
+// move commits a cluster's manifest to another folder.
+func (f *forge) move(cluster, folder string) {
+	data, err := os.ReadFile(filepath.Join(f.dir, f.fileOf(cluster)))
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.git("rm", "-q", f.fileOf(cluster))
+	f.files[cluster] = folder + "/" + manifestPath(cluster)
+	f.write(f.files[cluster], string(data))
+	f.commit()
+}
+
+// pullAndPush commits to a clone that was last updated at stale, runs git pull there, and pushes.
+func (f *forge) pullAndPush(stale string, change func()) {
+	f.git("checkout", "-q", stale)
+	change()
+	f.git("merge", "-q", "--no-edit", "main")
+	f.git("checkout", "-q", "-B", "main")
+}
+
+// addNote commits a file that no cluster reads.
+func (f *forge) addNote() {
+	f.write(fmt.Sprintf("notes-%d.md", time.Now().UnixNano()), "A note")
+	f.commit()
+}
+
+// replaceReviewer takes the reviewer's write access, and appoints another.
+func (f *forge) replaceReviewer() {
+	delete(f.roles, f.reviewer)
+	f.reviewer += "2"
+	f.roles[f.reviewer] = host.Write
+}
 
 func (f *forge) git(args ...string) string {
 	f.t.Helper()
@@ -165,7 +208,7 @@ func (f *forge) updateBranch(number int) {
 }
 
 func (f *forge) approve(number int) {
-	f.reviews[number] = []host.Review{{Author: "ada", Commit: f.pulls[number].Head, Approved: true, At: time.Now()}}
+	f.reviews[number] = []host.Review{{Author: f.reviewer, Commit: f.pulls[number].Head, Approved: true, At: time.Now()}}
 }
 
 func (f *forge) close(number int) {
@@ -233,14 +276,14 @@ func (f *forge) restart() {
 	if f.branch, err = manifests.OpenBranch(gitrepo.Config{URL: f.dir, Branch: "main", Dir: filepath.Join(f.cache, "branch")}); err != nil {
 		f.t.Fatal(err)
 	}
-	pulls, err := f.branch.OpenPulls(filepath.Join(f.cache, "pulls"), "")
+	pulls, err := f.branch.OpenPulls(filepath.Join(f.cache, "pulls"), f.path)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	f.reader = &manifests.Reader{Repository: f.branch}
+	f.reader, f.all = &manifests.Reader{Repository: f.branch, Path: f.path}, &manifests.Reader{Repository: f.branch}
 
 	f.service = f.newService(f.t, func(c *Config) {
-		c.Host, c.Repository, c.MaxAge = f.api, pulls, 0
+		c.Host, c.Repository, c.Path, c.MaxAge = f.api, pulls, f.path, 0
 		stubsOf(c).baseline = func() authorization.Baseline { return f.check.Baseline() }
 		stubsOf(c).compare = func(ctx context.Context, merge planning.Merge) (diff.Plan, bool, error) {
 			return planning.Planner{Kops: f.kops}.CompareCommits(ctx, merge)
@@ -248,7 +291,7 @@ func (f *forge) restart() {
 	})
 	f.t.Cleanup(f.service.queue.ShutDown)
 	f.check = authorization.New(authorization.Config{
-		History: f.branch, Service: f, Reviews: f.service, Record: f.record, Log: slog.New(slog.DiscardHandler),
+		History: f.branch, Service: f, Reviews: f.service.Merges, Record: f.record, Log: slog.New(slog.DiscardHandler),
 	})
 }
 
@@ -256,6 +299,13 @@ func (f *forge) restart() {
 func (f *forge) loseRecords() {
 	f.record, f.stateDir = authorization.Record{}, f.t.TempDir()
 	f.restart()
+}
+
+// moveRepository restarts the service as one of another repository would start: without its state, its mirrors or the audit log.
+func (f *forge) moveRepository() {
+	f.cache = f.t.TempDir()
+	clear(f.applied)
+	f.loseRecords()
 }
 
 // review lets the service go through the pull requests once.
@@ -290,10 +340,9 @@ func (f *forge) poll() map[string]authorization.Hold {
 	}
 
 	holds := pass.Finish(f.t.Context(), units)
-	for name := range manifests.Clusters(units) {
-		f.applied[name] = head.Hash
-		if hold, isHeld := holds[name]; isHeld {
-			f.applied[name] = hold.Commit
+	for name, cluster := range manifests.Clusters(units) {
+		if _, isHeld := holds[name]; !isHeld {
+			f.applied[name], f.running[name] = head.Hash, cluster.Digest
 		}
 	}
 	return holds
@@ -315,6 +364,17 @@ func (f *forge) wantHeld(when string, clusters ...string) map[string]authorizati
 func (f *forge) ReadUnits(commit, store string) (map[string]manifests.Unit, error) {
 	return f.reader.At(commit, store)
 }
+
+func (f *forge) ReadAllUnits(commit, store string) (map[string]manifests.Unit, error) {
+	return f.all.At(commit, store)
+}
+
+func (f *forge) ChangesExisting(_ context.Context, c desired.Cluster) (bool, error) {
+	digest, exists := f.running[c.Name]
+	return exists && digest != c.Digest, nil
+}
+
+func (*forge) OnlyMonitors() bool { return false }
 
 func (f *forge) LastApplied(_ context.Context, cluster string) (string, error) {
 	return f.applied[cluster], nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -79,8 +80,9 @@ func TestGeneratedMergesAreHeldExactlyIfTheyLackApprovals(t *testing.T) {
 			events := []func(){
 				m.propose, m.propose, m.propose, m.approveOne, m.approveOne, m.mergeOne, m.mergeOne, m.mergeOne, m.updateOne,
 				m.pushOne, m.revertOne, m.releaseOne, m.verify, m.verify, m.reviewAll, m.restartOrLose,
+				m.pullOne, m.relocate, m.dismissReviewer,
 			}
-			for range 40 {
+			for range 48 {
 				events[m.random.IntN(len(events))]()
 			}
 
@@ -97,7 +99,7 @@ func (s setting) String() string {
 
 // set commits a value.
 func (m *merger) set(s setting, value int) {
-	m.edit(manifestPath(s.cluster), s.values[1-value], s.values[value])
+	m.edit(m.fileOf(s.cluster), s.values[1-value], s.values[value])
 }
 
 // pickSetting returns a setting whose value on the branch is approved, or is not.
@@ -139,6 +141,12 @@ func (m *merger) propose() {
 			if _, isSet := wanted[s]; found && !isSet {
 				wanted[s] = 1 - m.head[s]
 				m.set(s, wanted[s])
+				if isLong := m.random.IntN(6) == 0; isLong {
+					for range 6 {
+						m.set(s, m.head[s])
+						m.set(s, wanted[s])
+					}
+				}
 			}
 		}
 	})
@@ -299,6 +307,56 @@ func (m *merger) restartOrLose() {
 	}
 }
 
+// pullOne pushes the result of git pull in a clone that lacks the last few commits.
+func (m *merger) pullOne() {
+	line := strings.Fields(m.git("rev-list", "--first-parent", "--max-count=4", "main"))
+	m.t.Log("a stale clone pulls and pushes")
+	m.pullAndPush(line[m.random.IntN(len(line))], m.addNote)
+}
+
+// relocate moves a folder, the repository, or all clusters to another shard. All are in one environment, so that needs no approval.
+func (m *merger) relocate() {
+	kind := m.random.IntN(3)
+	if kind == 0 {
+		m.t.Log("the repository moves")
+		m.moveRepository()
+		return
+	}
+
+	for number := range m.proposed {
+		m.close(number)
+		delete(m.proposed, number)
+	}
+
+	folder := fmt.Sprint("folder-", m.random.Uint32())
+	if kind == 1 {
+		cluster := m.all[m.random.IntN(len(m.all))].cluster
+		m.t.Logf("%s moves to %s", cluster, folder)
+		m.move(cluster, path.Join(m.path, folder))
+		return
+	}
+
+	// The shard that loses the clusters has judged all that came before.
+	m.verify()
+	m.t.Logf("the clusters move to the shard of %s", folder)
+	for _, cluster := range slices.Sorted(maps.Keys(m.running)) {
+		m.move(cluster, folder)
+	}
+	m.path = folder
+	m.loseRecords()
+}
+
+// dismissReviewer lets the reviewer leave. That ends the approvals of open pull requests, and no verdict.
+func (m *merger) dismissReviewer() {
+	m.verify()
+	m.t.Logf("%s leaves", m.reviewer)
+	m.replaceReviewer()
+	for number := range m.proposed {
+		delete(m.reviews, number)
+		delete(m.mayRelease, number)
+	}
+}
+
 func (m *merger) listHeld() (clusters []string) {
 	for s := range m.unapproved {
 		clusters = append(clusters, s.cluster)
@@ -312,7 +370,7 @@ func (m *merger) verify() {
 	holds := m.wantHeld("after these events", m.listHeld()...)
 
 	for s := range m.unapproved {
-		if kept := m.git("show", holds[s.cluster].Commit+":"+manifestPath(s.cluster)); s.isRisky[m.head[s]] && strings.Contains(kept, s.values[m.head[s]]) {
+		if kept := m.git("show", holds[s.cluster].Commit+":"+holds[s.cluster].Cluster.File); s.isRisky[m.head[s]] && strings.Contains(kept, s.values[m.head[s]]) {
 			m.t.Fatalf("%v is applied without an approval", s)
 		}
 	}

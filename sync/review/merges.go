@@ -22,10 +22,25 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// This file implements [authorization.Reviews]. It runs beside the reviews of open pull requests, and uses none of their state.
+// Merges implements [authorization.Reviews]. It runs beside the reviews of open pull requests, and uses none of their state.
+type Merges struct {
+	cfg Config
+	// own reads the manifests in the service's folder, and all those of the repository.
+	own, all *loader
+}
+
+// NewMerges returns the judge of merged pull requests. It needs Host, Repository, Path, Branch, Planner, Shown and Log of the
+// configuration, and for [Merges.Assess] only Planner. owner is as [BranchState.Owner], and may be nil.
+func NewMerges(cfg Config, owner func(cluster string) string) *Merges {
+	return &Merges{
+		cfg: cfg,
+		own: &loader{cfg: cfg, manifests: &manifests.Reader{Owner: owner, Repository: cfg.Repository, Path: cfg.Path}},
+		all: &loader{cfg: cfg, manifests: &manifests.Reader{Owner: owner, Repository: cfg.Repository}},
+	}
+}
 
 // Assess returns the risks of the difference between two commits, as [clusterPlan.assessRisks] finds them for a pull request.
-func (s *Service) Assess(ctx context.Context, base *desired.Cluster, merged desired.Cluster) (authorization.Assessment, error) {
+func (s *Merges) Assess(ctx context.Context, base *desired.Cluster, merged desired.Cluster) (authorization.Assessment, error) {
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
 
@@ -64,7 +79,7 @@ const hostTimeout = time.Minute
 
 // FindApproval searches for the pull request in which a difference had its approvals. It begins with those whose comment has shown
 // it, because a Git host may take a while to say which one has merged a commit.
-func (s *Service) FindApproval(ctx context.Context, query authorization.Query) (authorization.Approval, error) {
+func (s *Merges) FindApproval(ctx context.Context, query authorization.Query) (authorization.Approval, error) {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 
@@ -76,18 +91,10 @@ func (s *Service) FindApproval(ctx context.Context, query authorization.Query) (
 		if err != nil {
 			return authorization.Approval{}, err
 		}
-		if slices.Contains(judged, pr.Number) {
+		if slices.Contains(judged, pr.Number) || slices.Contains(query.UsedHeads, pr.Head) {
 			continue
 		}
 		judged = append(judged, pr.Number)
-
-		isOther, err := s.beginsElsewhere(ctx, query, pr)
-		if err != nil {
-			return authorization.Approval{}, err
-		}
-		if isOther {
-			continue
-		}
 
 		if found, err = s.judgeMerge(ctx, query, pr); err != nil || found.Missing == "" {
 			return found, err
@@ -96,48 +103,48 @@ func (s *Service) FindApproval(ctx context.Context, query authorization.Query) (
 	return found, nil
 }
 
-// IsOneMerge reports whether a single pull request has made a difference, in several commits.
-func (s *Service) IsOneMerge(ctx context.Context, query authorization.Query) (bool, error) {
+// FindPull returns the number of the pull request that the Git host names for a commit of the branch, or zero.
+func (s *Merges) FindPull(ctx context.Context, commit string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 
-	pr, err := s.findMerged(ctx, query.Commits)
+	pr, err := s.cfg.Host.Merged(ctx, s.cfg.Branch, commit)
 	if errors.Is(err, host.ErrNotFound) {
-		return false, nil
+		return 0, nil
+	}
+	return pr.Number, err
+}
+
+// IsFromPull reports whether a commit in the history of head is one of a pull request's own, or a rebased copy of one.
+func (s *Merges) IsFromPull(ctx context.Context, head string, number int, commit string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	defer cancel()
+
+	pr, err := s.cfg.Host.PullRequest(ctx, number)
+	if err == nil {
+		err = s.fetchMerged(ctx, head, pr)
 	}
 	if err != nil {
 		return false, err
 	}
-
-	if isOther, err := s.beginsElsewhere(ctx, query, pr); isOther || err != nil {
-		return false, err
-	}
-
-	objection, err := s.checkDiff(ctx, query, pr, pr.Head)
-	return objection == "" && err == nil, err
+	return s.cfg.Repository.HasOriginal(pr.DiffBase, pr.Head, commit)
 }
 
-// beginsElsewhere reports whether another pull request has brought the first of the commits that are judged together.
-func (s *Service) beginsElsewhere(ctx context.Context, query authorization.Query, pr host.PullRequest) (bool, error) {
-	first, err := s.findMerged(ctx, query.FirstCommits)
-	if errors.Is(err, host.ErrNotFound) {
-		return false, nil
+// fetchMerged makes the branch and a merged pull request readable.
+func (s *Merges) fetchMerged(ctx context.Context, head string, pr host.PullRequest) error {
+	if _, err := s.cfg.Repository.Fetch(ctx, "refs/heads/"+s.cfg.Branch, head); err != nil {
+		return err
 	}
-	return first.Number != pr.Number, err
-}
 
-// findMerged returns the pull request that has merged the first of the commits that has one, or [host.ErrNotFound].
-func (s *Service) findMerged(ctx context.Context, commits []string) (host.PullRequest, error) {
-	for _, commit := range commits {
-		if pr, err := s.cfg.Host.Merged(ctx, s.cfg.Branch, commit); !errors.Is(err, host.ErrNotFound) {
-			return pr, err
-		}
+	// A host may delete the ref after the merge. The branch then has the commit, unless it was squashed.
+	if _, err := s.cfg.Repository.Fetch(ctx, pr.HeadRef, pr.Head); errors.Is(err, gitrepo.ErrUnreachable) || errors.Is(err, gitrepo.ErrAuth) {
+		return err
 	}
-	return host.PullRequest{}, host.ErrNotFound
+	return nil
 }
 
 // listCandidates yields the pull requests that may have brought a difference.
-func (s *Service) listCandidates(ctx context.Context, query authorization.Query) func(func(host.PullRequest, error) bool) {
+func (s *Merges) listCandidates(ctx context.Context, query authorization.Query) func(func(host.PullRequest, error) bool) {
 	return func(yield func(host.PullRequest, error) bool) {
 		showing := lists.Subtract(s.cfg.Shown.listShowing(query.Key, query.Digest), query.Used)
 		if query.Recurs {
@@ -155,14 +162,14 @@ func (s *Service) listCandidates(ctx context.Context, query authorization.Query)
 			}
 		}
 
-		if pr, err := s.findMerged(ctx, query.Commits); !errors.Is(err, host.ErrNotFound) {
-			yield(pr, err)
+		if query.Pull != 0 {
+			yield(s.cfg.Host.PullRequest(ctx, query.Pull))
 		}
 	}
 }
 
 // mayHaveBrought reports whether a pull request that has shown a difference is merged, although the host may not say so yet.
-func (s *Service) mayHaveBrought(ctx context.Context, query authorization.Query, pr host.PullRequest) (bool, error) {
+func (s *Merges) mayHaveBrought(ctx context.Context, query authorization.Query, pr host.PullRequest) (bool, error) {
 	// One without changes of its own releases others, and only by its merge.
 	if onlyReleases := s.cfg.Shown.find(pr.Number).Difference == ""; onlyReleases || pr.Closed {
 		isRecent := pr.MergedAt.IsZero() || time.Since(pr.MergedAt) < rollouts.MergeIndexTime
@@ -187,7 +194,7 @@ func (s *Service) mayHaveBrought(ctx context.Context, query authorization.Query,
 
 // judgeMerge counts the approvals of one pull request for a difference. An approval counts if the comment showed that difference at the
 // time, or else if the Git host did.
-func (s *Service) judgeMerge(ctx context.Context, query authorization.Query, pr host.PullRequest) (authorization.Approval, error) {
+func (s *Merges) judgeMerge(ctx context.Context, query authorization.Query, pr host.PullRequest) (authorization.Approval, error) {
 	reviews, err := s.cfg.Host.Reviews(ctx, pr.Number)
 	if err != nil {
 		return authorization.Approval{}, err
@@ -203,15 +210,15 @@ func (s *Service) judgeMerge(ctx context.Context, query authorization.Query, pr 
 
 		reviewed := pr
 		reviewed.Head = shown.Head // GitLab rebases just before it merges
-		if approvers, err = s.findApprovers(ctx, []reviewedPull{{pr: reviewed, reviews: reviews, shown: shown}}); err != nil {
+		if approvers, err = findApprovers(ctx, s.cfg.Host, []reviewedPull{{pr: reviewed, reviews: reviews, shown: shown}}); err != nil {
 			return authorization.Approval{}, err
 		}
 	}
 
-	unreadable, err := s.addTeams(ctx, approvers, rules.Teams(needs))
+	unreadable, err := addTeams(ctx, s.cfg.Host, approvers, rules.Teams(needs))
 	if err == nil && len(needs.Unmet(approvers)) > 0 && pr.Merged {
 		if approvers, err = s.findApproversOfDiff(ctx, query, pr, reviews, approvers); err == nil {
-			unreadable, err = s.addTeams(ctx, approvers, rules.Teams(needs))
+			unreadable, err = addTeams(ctx, s.cfg.Host, approvers, rules.Teams(needs))
 		}
 	}
 	if err != nil {
@@ -224,20 +231,22 @@ func (s *Service) judgeMerge(ctx context.Context, query authorization.Query, pr 
 	case result.unapproved != "":
 		return authorization.Approval{Number: pr.Number, Missing: fmt.Sprintf("in #%d, %s", pr.Number, result.why.Cause())}, nil
 	}
-	return authorization.Approval{Number: pr.Number}, s.cfg.Shown.addAuthorizers(pr, needs.ListCounted(approvers))
+	return authorization.Approval{Number: pr.Number, Head: pr.Head}, s.cfg.Shown.addAuthorizers(pr, needs.ListCounted(approvers))
 }
 
 // findApproversOfDiff adds to known the reviewers who have approved a commit whose diff on the Git host was the difference. That needs no
 // record, so it also works for a merge while the service was down.
-func (s *Service) findApproversOfDiff(
+func (s *Merges) findApproversOfDiff(
 	ctx context.Context, query authorization.Query, pr host.PullRequest, reviews []host.Review, known []rules.Approver,
 ) ([]rules.Approver, error) {
 	if !slices.ContainsFunc(reviews, func(review host.Review) bool { return review.Approved }) {
 		return known, nil
 	}
 
+	// A token that may not read the events never will, so that is a refusal, which has a way out, and not a wait.
 	retargeted, err := s.cfg.Host.Retargeted(ctx, pr.Number)
-	if err != nil && !errors.Is(err, host.ErrNotFound) {
+	isHidden := errors.Is(err, host.ErrRefused)
+	if err != nil && !isHidden && !errors.Is(err, host.ErrNotFound) {
 		return nil, err
 	}
 
@@ -252,7 +261,9 @@ func (s *Service) findApproversOfDiff(
 		}
 
 		approver := rules.Approver{Name: review.Author, Saw: subjects}
-		if approver.Objection, err = s.checkApprovalOfDiff(ctx, query, pr, review, retargeted); err != nil {
+		if isHidden {
+			approver.Objection = "the token may not read the pull request's events"
+		} else if approver.Objection, err = s.checkApprovalOfDiff(ctx, query, pr, review, retargeted); err != nil {
 			return nil, err
 		}
 
@@ -268,9 +279,9 @@ func (s *Service) findApproversOfDiff(
 }
 
 // checkApprovalOfDiff returns why an approval is not one of the difference, or "" if it is.
-func (s *Service) checkApprovalOfDiff(
+func (s *Merges) checkApprovalOfDiff(
 	ctx context.Context, query authorization.Query, pr host.PullRequest, review host.Review, retargeted time.Time,
-) (objection string, _ error) {
+) (objection string, err error) {
 	reviewed := pr
 	reviewed.Head = review.Commit
 	if objection, err := host.CheckApproval(ctx, s.cfg.Host, reviewed, review); objection != "" || err != nil {
@@ -280,30 +291,35 @@ func (s *Service) checkApprovalOfDiff(
 		return "another base branch", nil
 	}
 
-	return s.checkDiff(ctx, query, pr, review.Commit)
+	if err := s.fetchMerged(ctx, query.Head, pr); err != nil {
+		return "", err
+	}
+
+	// GitHub moves an approval to the new head after Update branch. With a changed template, the same patch can then do something else.
+	seen := review.Commit
+	if !review.At.IsZero() {
+		if seen, err = s.cfg.Repository.FindHeadAt(review.Commit, review.At); seen == "" {
+			return "earlier commit", err
+		}
+	}
+	return s.checkDiff(ctx, query, pr, seen)
 }
 
 // checkDiff returns why the host's diff of one head of a pull request is not the difference, or "" if it is.
 //
-// The diff begins where the host's does. From the last authorised commit, it would include an unapproved push that the pull request was
+// The diff begins where the host's does. From the last authorized commit, it would include an unapproved push that the pull request was
 // branched from, and that its reviewer never saw.
-func (s *Service) checkDiff(ctx context.Context, query authorization.Query, pr host.PullRequest, head string) (objection string, err error) {
-	if pr.DiffBase == "" {
-		if pr, err = s.cfg.Host.PullRequest(ctx, pr.Number); err != nil {
-			return "", err
-		}
-	}
-	if _, err := s.cfg.Repository.Fetch(ctx, "refs/heads/"+s.cfg.Branch, query.Head); err != nil {
-		return "", err
-	}
-
-	// A host may delete the ref after the merge. The branch then has the commit, unless it was squashed.
-	if _, err := s.cfg.Repository.Fetch(ctx, pr.HeadRef, pr.Head); errors.Is(err, gitrepo.ErrUnreachable) || errors.Is(err, gitrepo.ErrAuth) {
-		return "", err
-	}
+func (s *Merges) checkDiff(ctx context.Context, query authorization.Query, pr host.PullRequest, head string) (objection string, _ error) {
 	base, err := s.cfg.Repository.MergeBase(pr.DiffBase, head)
 	if err != nil || base == "" {
 		return "earlier commit", err
+	}
+
+	// The base that GitHub names may be from before the branch was merged into the pull request. Its diff leaves those commits out.
+	if later, _ := s.cfg.Repository.MergeBase(query.Parent, head); later != "" {
+		if common, _ := s.cfg.Repository.MergeBase(base, later); common == base {
+			base = later
+		}
 	}
 
 	digest, err := s.digestBetween(ctx, query.Key, base, head)
@@ -314,7 +330,7 @@ func (s *Service) checkDiff(ctx context.Context, query authorization.Query, pr h
 }
 
 // digestBetween returns the digest of what two commits say of a cluster or of the rules.
-func (s *Service) digestBetween(ctx context.Context, key, from, to string) (string, error) {
+func (s *Merges) digestBetween(ctx context.Context, key, from, to string) (string, error) {
 	before, err := s.readVersion(ctx, key, from)
 	if err != nil {
 		return "", err
@@ -324,9 +340,9 @@ func (s *Service) digestBetween(ctx context.Context, key, from, to string) (stri
 }
 
 // readVersion returns what a commit says of a cluster or of the rules.
-func (s *Service) readVersion(ctx context.Context, key, commit string) (authorization.Version, error) {
+func (s *Merges) readVersion(ctx context.Context, key, commit string) (authorization.Version, error) {
 	if key == authorization.RulesKey {
-		file, err := s.loader.readRulesFile(commit)
+		file, err := s.own.readRulesFile(commit)
 		if errors.Is(err, gitrepo.ErrTooLarge) {
 			err = nil
 		}
@@ -334,7 +350,16 @@ func (s *Service) readVersion(ctx context.Context, key, commit string) (authoriz
 	}
 
 	kops := manifests.Kops{Expand: s.cfg.Planner.Kops(ctx).Expand}
-	units, err := s.loader.readUnitsAt(commit, kops)
-	version, _ := authorization.FindCluster(units, key)
+	units, err := s.own.readUnitsAt(commit, kops)
+	version, isValid := authorization.FindCluster(units, key)
+	if isValid || err != nil || s.cfg.Path == "" {
+		return version, err
+	}
+
+	// The pull request may move the cluster here from another shard's folder.
+	if units, err = s.all.readUnitsAt(commit, kops); errors.Is(err, gitrepo.ErrTooLarge) {
+		err = nil
+	}
+	version, _ = authorization.FindCluster(units, key)
 	return version, err
 }

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 const prodName = "one.example.com"
@@ -23,7 +25,7 @@ const prodName = "one.example.com"
 // turn commits one value of a toggle of prodName.
 func (f *forge) turn(field toggle, value int) {
 	f.t.Helper()
-	f.edit(manifestPath(prodName), field.values[1-value], field.values[value])
+	f.edit(f.fileOf(prodName), field.values[1-value], field.values[value])
 }
 
 // openApproved opens a pull request, which a reviewer approves after its plan.
@@ -292,4 +294,176 @@ func TestARemovalThatNoPlanHasShownNeedsEveryApproval(t *testing.T) {
 		f.edit(manifestPath(prodName), "metadata:\n", "metadata:\n  annotations: {quorate.dev/remove-unmanaged: autoscaling-group/*}\n")
 	}), squash)
 	wantContains(t, "reason", f.wantHeld("after a merge without a plan", prodName)[prodName].Reason.String(), "2 approvals")
+}
+
+func TestAPullRequestIsJudgedWholeInAnyNumberOfCommits(t *testing.T) {
+	for _, kind := range []host.Kind{host.GitHub, host.Gitea} {
+		f := newForge(t, kind, prodName)
+		number := f.open(func() {
+			f.turn(sshAccess, 1)
+			for i := range 12 {
+				f.turn(machineType, 1-i%2)
+			}
+			for range 12 {
+				f.addNote()
+			}
+		})
+		f.approve(number)
+		f.merge(number, rebase)
+		f.wantHeld("after an approved rebase on " + string(kind))
+	}
+}
+
+func TestAPushIsNoPartOfTheRebaseThatFollowsIt(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	number := f.open(func() { f.turn(machineType, 1) })
+	f.approve(number)
+	f.turn(sshAccess, 1)
+	f.merge(number, rebase)
+	f.wantHeld("after the merge", prodName)
+
+	f.turn(sshAccess, 0)
+	f.wantHeld("after the revert of the push")
+}
+
+func TestARebaseThatTheHostHasNotIndexedPassesByItsComment(t *testing.T) {
+	f := newForge(t, host.GitHub, prodName)
+	f.merge(f.openApproved(func() {
+		f.turn(costTag, 1)
+		f.turn(sshAccess, 1)
+	}), rebase)
+	clear(f.mergedBy)
+	f.wantHeld("after the merge")
+}
+
+func TestGitPullBringsMergesInItsSecondParent(t *testing.T) {
+	for name, tt := range map[string]struct {
+		isApproved bool
+		own        toggle
+		want       []string
+	}{
+		"an approved merge beside a free commit":  {isApproved: true, own: costTag},
+		"an approved merge beside a risky commit": {isApproved: true, own: machineType, want: []string{prodName}},
+		"an unapproved merge":                     {own: costTag, want: []string{prodName}},
+	} {
+		f := newForge(t, host.Gitea, prodName)
+		stale := f.git("rev-parse", "main")
+		number := f.open(func() { f.turn(sshAccess, 1) })
+		if tt.isApproved {
+			f.approve(number)
+		}
+		f.merge(number, mergeCommit)
+
+		f.pullAndPush(stale, func() { f.turn(tt.own, 1) })
+		f.wantHeld(name, tt.want...)
+	}
+}
+
+func TestAVerdictOutlastsItsReviewerAndItsService(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.openApproved(func() { f.edit(rules.File, "environments:", "atOnce: 2\nenvironments:") }), squash)
+	f.turn(sshAccess, 1)
+	f.poll()
+	f.merge(f.open(func() { f.turn(costTag, 1) }), squash)
+	number := f.open(func() { f.turn(machineType, 1) })
+	f.approve(number)
+	f.merge(number, squash)
+	f.wantHeld("behind the push", prodName)
+
+	f.replaceReviewer()
+	f.moveRepository()
+	f.wantHeld("in the new repository", prodName)
+	f.turn(sshAccess, 0)
+	f.wantHeld("after the revert of the push")
+}
+
+func TestWorkersThatAreAddedDuringAHoldStay(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	before := f.git("rev-parse", "main")
+	f.turn(sshAccess, 1)
+	f.edit(manifestPath(prodName), "maxSize: 6", "maxSize: 9")
+	f.wantHeld("after the push", prodName)
+
+	f.git("read-tree", "-u", "--reset", before)
+	f.commit()
+	f.loseRecords()
+	hold := f.wantHeld("after the revert of both", prodName)[prodName]
+	wantContains(t, "manifests", strings.Join(hold.Cluster.Documents(), "\n"), `"maxSize":9`)
+	wantContains(t, "reason", hold.Reason.String(), f.git("rev-parse", "main")[:7], "rolling")
+
+	f.edit(manifestPath(prodName), "maxSize: 6", "maxSize: 9")
+	f.wantHeld("with the workers again")
+}
+
+func TestAMoveToAnotherShardNeedsEveryApproval(t *testing.T) {
+	for _, isApproved := range []bool{false, true} {
+		f := newForge(t, host.Gitea, prodName)
+		f.merge(f.openApproved(func() { f.edit(rules.File, "environments:\n", "environments:\n- {name: dev, paths: [dev/**]}\n") }), squash)
+		f.wantHeld("after the approved rules")
+
+		number := f.open(func() { f.move(prodName, "dev") })
+		want := []string{prodName}
+		if isApproved {
+			f.approve(number)
+			want = nil
+		}
+		f.merge(number, squash)
+
+		f.path = "dev"
+		f.moveRepository()
+		f.wantHeld("in the shard of dev", want...)
+	}
+}
+
+func TestAClusterWithoutAPastIsReleasedWithEveryApproval(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.bucket = statetest.Bucket{}
+	f.turn(costTag, 1)
+	f.moveRepository()
+	wantContains(t, "reason", f.wantHeld("after a free change", prodName)[prodName].Reason.String(), "nothing records")
+
+	f.merge(f.openApproved(f.addNote), squash)
+	f.wantHeld("after an approved release")
+}
+
+// refusingEvents is a host whose token may not read the events of a pull request.
+type refusingEvents struct{ host.Host }
+
+func (refusingEvents) Retargeted(context.Context, int) (time.Time, error) {
+	return time.Time{}, host.ErrRefused
+}
+
+func TestEventsThatCannotBeReadAreNoWaitWithoutAnExit(t *testing.T) {
+	f := newForge(t, host.GitHub, prodName)
+	f.api = refusingEvents{f}
+	f.restart()
+
+	number := f.open(func() { f.turn(sshAccess, 1) })
+	f.approve(number)
+	f.merge(number, squash)
+	wantContains(t, "reason", f.wantHeld("after the merge", prodName)[prodName].Reason.String(), "events", "--confirm unapproved-")
+}
+
+func TestTheDiffOfAnUpdatedBranchLeavesOutTheBase(t *testing.T) {
+	f := newForge(t, host.GitHub, prodName)
+	oldBase := f.git("rev-parse", "main")
+	number := f.open(func() { f.turn(sshAccess, 1) })
+	f.turn(costTag, 1)
+	f.updateBranch(number)
+	f.approve(number)
+	f.merge(number, squash)
+
+	pr := f.closed[number]
+	pr.DiffBase = oldBase
+	f.closed[number] = pr
+	f.wantHeld("with the base from before the update")
+}
+
+func TestAnApprovalThatTheHostHasMovedIsNotOfTheNewHead(t *testing.T) {
+	f := newForge(t, host.GitHub, prodName)
+	number := f.open(func() { f.turn(sshAccess, 1) })
+	f.approve(number)
+	f.reviews[number][0].At = time.Now().Add(-time.Minute)
+	f.merge(number, squash)
+	wantContains(t, "reason", f.wantHeld("after the merge", prodName)[prodName].Reason.String(), "earlier commit")
 }

@@ -18,6 +18,8 @@ import (
 type Service struct {
 	// Clusters must be told about every reconcile.
 	Clusters *ClusterWatch
+	// Merges judges the pull requests that have reached the branch.
+	Merges *Merges
 
 	cfg     Config
 	loader  *loader
@@ -53,6 +55,7 @@ type Service struct {
 // New creates a Service.
 func New(cfg Config) *Service {
 	s := &Service{
+		Merges:           NewMerges(cfg, cfg.BranchState.Owner),
 		cfg:              cfg,
 		workLock:         make(chan struct{}, 1),
 		running:          map[int]*runningReview{},

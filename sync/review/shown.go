@@ -77,6 +77,9 @@ func OpenShownPlans(doc *state.Document) *ShownPlans {
 	return s
 }
 
+// NoShownPlans returns the record of a command, which has shown no plan, and saves nothing.
+func NoShownPlans() *ShownPlans { return &ShownPlans{plans: map[int]shownPlan{}} }
+
 // carryOver returns what still holds of a record, now that the pull request is pr and its merge makes that difference.
 func (p shownPlan) carryOver(pr host.PullRequest, difference string) shownPlan {
 	if p.Base != pr.Base || p.Difference != difference {
@@ -232,6 +235,9 @@ func (s *ShownPlans) saveLocked(number int, shown shownPlan) error {
 		delete(s.plans, slices.MinFunc(merged, func(a, b int) int { return s.plans[a].Merged.Compare(s.plans[b].Merged) }))
 	}
 
+	if s.doc == nil {
+		return nil
+	}
 	if err := s.doc.Save(s.plans); err != nil {
 		return fmt.Errorf("save the plans that reviewers were shown: %w", err)
 	}

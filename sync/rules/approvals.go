@@ -18,6 +18,8 @@ type Proposal struct {
 	ChangesRules bool
 	// Manifests maps each cluster of the base branch to the file with its Cluster document.
 	Manifests map[string]string
+	// Unknown are the clusters that exist, and of which nothing says what was authorized. They may come from any environment.
+	Unknown []string
 }
 
 // A ClusterChange is what a pull request does to one cluster.
@@ -90,6 +92,9 @@ func (r Rules) ruleChanges(p Proposal) []Subject {
 	if p.ChangesRules {
 		subjects = append(subjects, File)
 	}
+	for _, cluster := range p.Unknown {
+		subjects = append(subjects, Subject(cluster+": unknown past"))
+	}
 
 	for _, c := range p.Changes {
 		before, exists := p.Manifests[c.Cluster]
@@ -105,10 +110,13 @@ func (r Rules) RequiredApprovals(p Proposal) Needs {
 	var required Needs
 
 	// An author who changes the rules could then make any change, so every rule applies.
-	ruleChanges := r.ruleChanges(p)
+	ruleChanges, description := r.ruleChanges(p), "a change of the rules"
+	if len(ruleChanges) == len(p.Unknown) {
+		description = "a cluster without a record"
+	}
 	for _, env := range r.Environments {
 		for _, approval := range env.Approvals {
-			required = append(required, approval.require("a change of the rules", ruleChanges)...)
+			required = append(required, approval.require(description, ruleChanges)...)
 		}
 	}
 

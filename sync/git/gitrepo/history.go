@@ -204,6 +204,8 @@ type Step struct {
 	// Parent is empty for a root commit.
 	Parent, Commit string
 	Paths          []string
+	// Sides are the other parents of a merge commit.
+	Sides []string
 }
 
 // ListSteps returns the commits of a line up to head, oldest first. It reads only the mirror, and fails with ErrTooLarge after 2000.
@@ -222,6 +224,11 @@ func (r *Repo) ListSteps(line Line, head string) ([]Step, error) {
 			parent := line.parentOf(commit)
 			if !parent.IsZero() {
 				step.Parent = parent.String()
+			}
+			for _, other := range commit.ParentHashes {
+				if other != parent {
+					step.Sides = append(step.Sides, other.String())
+				}
 			}
 			if step.Paths, err = r.listChangedPaths(comparison{parent: parent, commit: hash}); err != nil {
 				return nil, err

@@ -72,7 +72,7 @@ func (m *Reader) Read(listing layout.Listing, store string) map[string]Unit {
 }
 
 // readListing expands the templates of each unit and decodes it. It then adds the errors for clusters that several units
-// describe, and for documents that are outside their cluster's unit.
+// describe, for documents that are outside their cluster's unit, and for rules that would not be obeyed.
 func (m *Reader) readListing(listing layout.Listing, store string, kops Kops) map[string]Unit {
 	localName := listing.LocalName
 	if localName == nil {
@@ -109,6 +109,9 @@ func (m *Reader) readListing(listing layout.Listing, store string, kops Kops) ma
 			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(c desired.Cluster) bool {
 				return index.isOwnedElsewhere(c.Name, source.Path)
 			})
+		}
+		if len(listing.StrayRules) > 0 {
+			unit = unit.WithConflicts(withLocalNames(slices.Clone(listing.StrayRules), localName)...)
 		}
 		units[source.Path] = unit
 	}

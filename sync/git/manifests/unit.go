@@ -62,7 +62,7 @@ func ValidClusters(units map[string]Unit) (clusters []desired.Cluster, problems 
 	}
 	slices.SortFunc(clusters, func(a, b desired.Cluster) int { return cmp.Compare(a.Name, b.Name) })
 	kopsspec.SortProblems(problems)
-	return clusters, problems
+	return clusters, slices.Compact(problems) // each unit has those of stray rules
 }
 
 // Clusters returns the clusters of all units, by name.

@@ -18,11 +18,7 @@ import (
 // confirmation if the plan is disruptive, meaning that it does more than add things. It returns nil for any other cluster, and
 // for a deletion, whose annotation already is a confirmation. See docs/development/design.md#confirmations.
 func reviewFirstPlan(planned Planned) *render.FirstPlan {
-	if !planned.Compared || planned.wasApplied() {
-		return nil
-	}
-	hasGroups := len(topology.Of[topology.AutoScalingGroup](planned.State.Topology)) > 0
-	if !hasGroups && len(topology.EtcdVolumes(planned.State.Topology)) == 0 {
+	if !planned.Compared || planned.wasApplied() || !planned.Exists() {
 		return nil
 	}
 
@@ -48,6 +44,16 @@ func reviewFirstPlan(planned Planned) *render.FirstPlan {
 		planned.Confirmations.Add(request)
 	}
 	return first
+}
+
+// Exists reports whether AWS has a group or an etcd volume of the cluster.
+func (p Planned) Exists() bool {
+	return len(topology.Of[topology.AutoScalingGroup](p.State.Topology)) > 0 || len(topology.EtcdVolumes(p.State.Topology)) > 0
+}
+
+// ChangesExisting reports whether the plan changes a cluster that exists, for other manifests than those that were last applied.
+func (p Planned) ChangesExisting() bool {
+	return p.Exists() && !p.Plan.Empty() && p.Accepted.Digest != p.Cluster.Digest
 }
 
 // describeFirstPlan returns the text that the first-plan confirmation ID is derived from: the disruptive changes with their

@@ -19,7 +19,7 @@ type ServiceCommit struct {
 	Managed bool
 	// Revision has the first commit at which the service found these manifests. It is zero if it never had valid ones.
 	desired.Revision
-	// Hold is set if the service does not apply a later commit, because that lacks its approvals.
+	// Hold is set if the service does not apply a later commit, because that is of another history.
 	Hold condition.Condition
 
 	// later is a later commit with the same manifests, or "". After a force push, a clone has only this one.
@@ -50,7 +50,7 @@ func ReadServiceCommit(ctx context.Context, store *state.Store) (ServiceCommit, 
 func newServiceCommit(stored status.Stored, settings desired.Settings) ServiceCommit {
 	service := ServiceCommit{Managed: true, Revision: settings.Service, serial: settings.Confirmations.Serial}
 	for _, why := range stored.Status.Conditions {
-		if why.Is(condition.NotApproved) {
+		if why.Is(condition.HistoryUnrelated) {
 			service.Hold = why
 		}
 	}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+)
+
+// addApprovalFlags adds the flags with which a command asks the Git host for the approvals of its commits.
+func addApprovalFlags(cmd *cobra.Command, repo *sync.RepositoryConfig) {
+	addGroupedFlags(cmd, groupGitHost, func(f *pflag.FlagSet) {
+		f.StringVar(&repo.Git.URL, "repo", "", "https URL of the repository, whose Git host is asked for the approvals of the commits")
+		f.StringVar(&repo.Git.Branch, "branch", "", "branch that the pull requests were merged into (default main)")
+		f.StringVar((*string)(&repo.Host.Kind), "host", "",
+			"type of Git host, such as github, gitlab or gitea (default detected from --repo)")
+		f.StringVar(&repo.Host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
+		f.StringVar(&repo.Host.TokenFile, "host-token-file", "", "file with an access token that can read the repository and its pull requests")
+	})
+
+	cli.AddCheck(cmd, func() error {
+		if (repo.Git.URL == "") != (repo.Host.TokenFile == "") {
+			return errors.New("to ask the Git host for approvals, give both --repo and --host-token-file")
+		}
+		return nil
+	})
+}
+
+// checkApprovals fails if the manifests lack approvals that their rules ask for, unless that is confirmed. files are those that the
+// cluster was read from. The verdict must be given to [localChange.saveVerdict] before anything is applied.
+func (a *applier) checkApprovals(
+	ctx context.Context, change localChange, files []desired.File, planned planning.Planned,
+) (authorization.LocalVerdict, error) {
+	found, problems := findRules(change.cluster.File)
+	local := authorization.Local{
+		Manifests:       authorization.Version{Cluster: change.cluster, Files: files},
+		Commit:          change.head,
+		Exists:          planned.Exists(),
+		ChangesExisting: planned.ChangesExisting(),
+	}
+	local.Manifests.Cluster.File = found.relativePath(change.cluster.File)
+	if !slices.ContainsFunc(problems, isError) {
+		local.Rules = &authorization.Version{Rules: found.text}
+	}
+
+	verdict, err := a.service.JudgeLocal(ctx, local, a.repository)
+	if err != nil {
+		return authorization.LocalVerdict{}, explainAWSError(err)
+	}
+	if verdict.Missing == "" || slices.Contains(change.confirmed, verdict.ID) {
+		return verdict, nil
+	}
+
+	remedy := "Merge an approved pull request."
+	if a.repository.Git.URL == "" && a.cmd.Flags().Lookup("repo") != nil {
+		remedy = "If they come from an approved pull request, add --repo and --host-token-file."
+	}
+	return authorization.LocalVerdict{}, errorWithHint("nothing was changed: "+verdict.Missing,
+		remedy+" To apply them without approvals, read the plan, and add --confirm "+verdict.ID)
+}
+
+// listReleaseIDs returns the IDs in --confirm for manifests that lack their approvals or their history.
+func (c localChange) listReleaseIDs() []string {
+	return slices.DeleteFunc(slices.Clone(c.confirmed), func(id string) bool {
+		action, _ := confirm.ActionOf(id)
+		return action != confirm.ApplyUnapproved
+	})
+}
+
+// saveVerdict makes the manifests the authorized ones, and tells a service to apply the commit that it holds.
+func (c localChange) saveVerdict(ctx context.Context, log *recording.CommandLog, verdict authorization.LocalVerdict) error {
+	ids := c.listReleaseIDs()
+	if len(ids) == 0 && verdict.Next == nil {
+		return nil
+	}
+	store, service, err := c.readServiceCommit(ctx)
+	if err != nil {
+		return err
+	}
+
+	// The store keeps one ID. The service finds manifests that are authorized by itself, but not that a history is confirmed.
+	if id, _ := service.Hold.Args["id"].(string); slices.Contains(ids, id) {
+		ids = append(slices.DeleteFunc(ids, func(other string) bool { return other == id }), id)
+	}
+	for _, id := range ids {
+		if err := log.RunStep(ctx, "confirm", id, func(ctx context.Context) error { return authorization.Confirm(ctx, store, id) }); err != nil {
+			return err
+		}
+	}
+
+	if verdict.Next == nil {
+		return nil
+	}
+	return authorization.Save(ctx, store, *verdict.Next)
+}

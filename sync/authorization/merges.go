@@ -1,0 +1,222 @@
+package authorization
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/sync/git/gitrepo"
+)
+
+// A merge is what one pull request or one pushed commit has done to a cluster, or to the rules.
+type merge struct {
+	before, after Version
+	// parent is the commit before its first, or "". commit is its last that changes the version.
+	parent, commit string
+	// pull is the pull request that the Git host names, or zero.
+	pull int
+	// sides are the other parents, if it is a merge commit. later are the commits that follow it on the line, up to the next merge commit.
+	sides, later []string
+}
+
+// A line has the commits from one that is authorized to a later one, oldest first.
+type line struct {
+	steps []gitrepo.Step
+	// isWhole is set if the steps begin at the first of those commits. After a force push, they begin where the two have parted.
+	isWhole bool
+}
+
+// readLine returns the line between two commits. It has no steps if the mirror lacks base, or if there are too many.
+func (p *Pass) readLine(base, tip string) (line, error) {
+	return p.lines.get(base+" "+tip, func() (line, error) {
+		if base == tip {
+			return line{isWhole: true}, nil
+		}
+
+		history := p.check.cfg.History
+		found, err := history.FindLine(base, tip)
+		if err != nil || (found.IsZero() && base != "") {
+			return line{}, err
+		}
+
+		steps, err := history.ListSteps(found, tip)
+		if errors.Is(err, gitrepo.ErrTooLarge) {
+			return line{}, nil
+		}
+		return line{steps: steps, isWhole: found.ReachesBase || base == ""}, err
+	})
+}
+
+// hasCommitsFor reports whether a commit between since and the head is known to have changed one of the paths.
+func (p *Pass) hasCommitsFor(paths []string, since string) bool {
+	found, _ := p.readLine(since, p.head) // without it, the caller goes by the two ends
+	return found.isWhole && slices.ContainsFunc(found.steps, func(step gitrepo.Step) bool { return containsAny(paths, step.Paths) })
+}
+
+// listCommits returns a merge for each commit of a line that changes the version. To miss one only joins two differences into one.
+func (w *walk) listCommits(steps []gitrepo.Step, before Version) ([]merge, error) {
+	var merges []merge
+	for i, step := range steps {
+		if !containsAny(w.paths, step.Paths) {
+			continue
+		}
+		after, err := w.readVersion(step.Commit)
+		if err != nil {
+			return nil, err
+		}
+		if after == nil || after.identity() == before.identity() {
+			continue
+		}
+
+		next := merge{before: before, after: *after, parent: step.Parent, commit: step.Commit, sides: step.Sides}
+		for _, later := range steps[i+1:] {
+			if len(step.Sides) > 0 || len(later.Sides) > 0 {
+				break
+			}
+			next.later = append(next.later, later.Commit)
+		}
+		merges = append(merges, next)
+		before = *after
+	}
+	return merges, nil
+}
+
+// listChanges returns the commits that lead from an authorized version to wanted, which the head has.
+func (w *walk) listChanges(start point, wanted Version) ([]merge, error) {
+	base := start.commit
+	if !w.check.cfg.History.HasCommit(base) && (base != "" || !w.check.cfg.IsCommand || start.isUnknown) {
+		base = w.record.Head
+	}
+	found, err := w.readLine(base, w.head)
+	if err != nil {
+		return nil, err
+	}
+
+	// The line may begin at another version than start, which has the workers of a hold or the edits of a command. And a force push
+	// takes back what it drops, which no pull request has approved.
+	var merges []merge
+	before := start.Version
+	if len(found.steps) > 0 && found.steps[0].Parent != "" {
+		first := found.steps[0].Parent
+		had, err := w.readVersion(first)
+		if err != nil {
+			return nil, err
+		}
+		if had != nil && had.identity() != before.identity() {
+			if !found.isWhole {
+				merges = append(merges, merge{before: before, after: *had, commit: first})
+			}
+			before = *had
+		}
+	}
+
+	commits, err := w.listCommits(found.steps, before)
+	if err != nil {
+		return nil, err
+	}
+	merges = append(merges, commits...)
+
+	if len(merges) > 0 {
+		before = merges[len(merges)-1].after
+	}
+	if len(merges) == 0 || before.identity() != wanted.identity() {
+		merges = append(merges, merge{before: before, after: wanted, commit: w.head})
+	}
+	return merges, nil
+}
+
+// listSide returns the merges that a merge commit brings with one of its other parents.
+func (w *walk) listSide(ctx context.Context, parent, side string) ([]merge, error) {
+	found, err := w.readLine(parent, side)
+	if err != nil || len(found.steps) == 0 || found.steps[0].Parent == "" {
+		return nil, err
+	}
+
+	before, err := w.readVersion(found.steps[0].Parent)
+	if err != nil {
+		return nil, err
+	}
+	if before == nil {
+		before = &Version{}
+	}
+
+	commits, err := w.listCommits(found.steps, *before)
+	if err != nil {
+		return nil, err
+	}
+	return w.joinByPull(ctx, commits)
+}
+
+// joinByPull asks the Git host which pull request has brought each commit, and makes one merge of all that share one.
+//
+// Say that a rebase first raises maxSize, and then opens SSH. The reviewers have approved the sum. And if they have not, the first
+// commit must not pass alone, or the revert of the pull request would lower maxSize, and be held too.
+func (w *walk) joinByPull(ctx context.Context, commits []merge) (merges []merge, err error) {
+	for _, next := range commits {
+		if next.pull, err = w.findPull(ctx, next); err != nil {
+			return nil, err
+		}
+
+		if last := len(merges) - 1; last >= 0 && next.pull != 0 && merges[last].pull == next.pull {
+			next.before, next.parent = merges[last].before, merges[last].parent
+			merges = merges[:last]
+		}
+		merges = append(merges, next)
+	}
+	return merges, nil
+}
+
+// findPull returns the pull request that has brought a commit, or zero.
+func (w *walk) findPull(ctx context.Context, m merge) (int, error) {
+	reviews := w.check.cfg.Reviews
+	ask := func(commit string) (int, error) {
+		return w.namedPulls.get(commit, func() (int, error) { return reviews.FindPull(ctx, commit) })
+	}
+	if number, err := ask(m.commit); number != 0 || err != nil {
+		return number, err
+	}
+
+	// Gitea knows a pull request only by its last commit.
+	for _, later := range m.later {
+		w.check.mu.Lock()
+		hasNone := w.check.withoutPull[later]
+		w.check.mu.Unlock()
+		if hasNone {
+			continue
+		}
+
+		number, err := ask(later)
+		if err != nil {
+			return 0, err
+		}
+		if number != 0 {
+			if isOwn, err := reviews.IsFromPull(ctx, w.head, number, m.commit); !isOwn {
+				return 0, err
+			}
+			return number, nil
+		}
+
+		// The host may be about to record the merge that has made the head.
+		w.check.mu.Lock()
+		w.check.withoutPull[later] = later != w.head
+		w.check.mu.Unlock()
+	}
+	return 0, nil
+}
+
+// containsAny reports whether one of the files is, or is below, one of the paths.
+func containsAny(paths, files []string) bool {
+	return slices.ContainsFunc(files, func(file string) bool {
+		return slices.ContainsFunc(paths, func(own string) bool { return own == "." || own == file || strings.HasPrefix(file, own+"/") })
+	})
+}
+
+// folderOf returns the folder of a manifest, or a path that matches no file for "".
+func folderOf(file string) string {
+	if file == "" {
+		return ""
+	}
+	return path.Dir(file)
+}

@@ -1,0 +1,117 @@
+package authorization
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/quorate/quorate/internal/filetree"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/rules"
+)
+
+// A point is a version, and a commit that has it.
+type point struct {
+	Version
+	commit string
+	// isUnknown is set in place of the version of a cluster that exists.
+	isUnknown bool
+}
+
+// readVersion returns what a commit says of the walk's cluster or of the rules, or nil if that is not valid.
+func (w *walk) readVersion(commit string) (*Version, error) {
+	if w.key == RulesKey {
+		return w.readRules(commit)
+	}
+
+	version, err := w.readCluster(w.key, commit, w.Rules.StateStore)
+	if version == nil || !w.rulesAt(commit).Covers(version.Cluster.File) {
+		return nil, err
+	}
+	return version, nil
+}
+
+// rulesAt returns those of the cluster's authorized rules that were in force at a commit.
+func (w *walk) rulesAt(commit string) rules.Rules {
+	for _, at := range slices.Backward(w.book[1:]) {
+		if isLater, err := w.check.cfg.History.IsDescendant(commit, at.commit); isLater || err != nil {
+			return at.parseRules()
+		}
+	}
+	return w.book[0].parseRules()
+}
+
+// readEntry returns the version that an entry names. It is unknown if neither this process nor the mirror has it.
+func (p *Pass) readEntry(name string, entry Entry) (point, error) {
+	if entry.Identity == "" {
+		return point{commit: entry.Commit}, nil
+	}
+
+	if known := p.check.findKnown(name); known.Identity == entry.Identity {
+		found := known.readPoint(name)
+		found.commit = entry.Commit
+		return found, nil
+	}
+
+	unknown := point{commit: entry.Commit, isUnknown: true}
+	if !p.check.cfg.History.HasCommit(entry.Commit) {
+		return unknown, nil
+	}
+	version, err := p.readCluster(name, entry.Commit, p.Rules.StateStore)
+	if version == nil || version.identity() != entry.Identity {
+		return unknown, err
+	}
+	return point{Version: *version, commit: entry.Commit}, nil
+}
+
+// readCluster returns a cluster at a commit, or nil if that has no valid manifests of it. It may have been in another shard's folder.
+func (p *Pass) readCluster(name, commit, store string) (*Version, error) {
+	service := p.check.cfg.Service
+	for _, readUnits := range []func(commit, store string) (map[string]manifests.Unit, error){service.ReadUnits, service.ReadAllUnits} {
+		units, err := readUnits(commit, store)
+		if err != nil && !errors.Is(err, filetree.ErrPathMissing) && !errors.Is(err, gitrepo.ErrTooLarge) {
+			return nil, err
+		}
+
+		for _, unit := range units {
+			if unit.Retry && slices.Contains(unit.Names, name) {
+				return nil, fmt.Errorf("kops could not be run on the templates of commit %.10s", commit)
+			}
+		}
+		if version, isValid := FindCluster(units, name); isValid {
+			return &version, nil
+		}
+		if slices.Contains(listNames(units), name) {
+			break
+		}
+	}
+	return nil, nil
+}
+
+// readRules returns the rules of a commit, or nil if they are invalid. A commit without the file has the zero version.
+func (p *Pass) readRules(commit string) (*Version, error) {
+	data, err := p.check.cfg.History.File(commit, rules.File)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return &Version{}, nil
+	case errors.Is(err, gitrepo.ErrTooLarge):
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("read %s: %w", rules.File, err)
+	}
+
+	if _, problems := rules.Read(data); len(problems) > 0 {
+		return nil, nil
+	}
+	return &Version{Rules: string(data)}, nil
+}
+
+func listNames(units map[string]manifests.Unit) (names []string) {
+	for _, unit := range units {
+		names = append(names, unit.Names...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
