@@ -64,13 +64,17 @@ func (t commitTree) indexFolder(dir entry) (map[string]version, error) {
 	if err != nil {
 		return nil, err
 	}
+	return t.remember(dir, entries), nil
+}
 
+// remember indexes the entries of a folder for find.
+func (t commitTree) remember(dir entry, entries []filetree.Entry) map[string]version {
 	index := make(map[string]version, len(entries))
 	for _, e := range entries {
 		index[e.Name] = version{hash: e.Hash, mode: e.Mode}
 	}
 	t.folders[dir.hash] = index
-	return index, nil
+	return index
 }
 
 // lookup is find for an untrusted path: one that starts with ".." is reported as missing.
@@ -85,6 +89,10 @@ func (t commitTree) list(dir entry) ([]entry, error) {
 	entries, err := t.objects.ReadFolder(dir.hash)
 	if err != nil {
 		return nil, err
+	}
+
+	if dir.path == "." {
+		t.remember(dir, entries) // the rules are looked up there
 	}
 
 	children := make([]entry, len(entries))

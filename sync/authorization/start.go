@@ -83,7 +83,7 @@ func (p *Pass) hadApprovals() bool {
 	})
 }
 
-// listApplied returns the commit that was last applied to each cluster, or "", and the oldest of them that the mirror has.
+// listApplied returns the commit that was last applied to each cluster, or "" if the mirror has none, and the oldest of them.
 func (p *Pass) listApplied(ctx context.Context, names []string) (applied map[string]string, oldest string, _ error) {
 	cfg := p.check.cfg
 	applied = map[string]string{}
@@ -92,10 +92,11 @@ func (p *Pass) listApplied(ctx context.Context, names []string) (applied map[str
 		if err != nil {
 			return nil, "", fmt.Errorf("find the commit that was last applied to %s: %w", name, err)
 		}
-		applied[name] = commit
+		applied[name] = ""
 		if commit == "" || !cfg.History.HasCommit(commit) {
 			continue
 		}
+		applied[name] = commit
 
 		isOlder, err := cfg.History.IsDescendant(cmp.Or(oldest, commit), commit)
 		if err != nil {
