@@ -1,22 +1,24 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/review/proposals"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 )
 
-// JudgeLocal says whether a command may apply its manifests. If they need approvals and repo has a URL, it first judges that branch as
+// JudgeLocal says whether a command may apply its manifests. If they need approvals or have no past, and repo has a URL, it first judges that branch as
 // a service would, up to the command's commit.
 func (s *Service) JudgeLocal(ctx context.Context, local authorization.Local, repo RepositoryConfig) (authorization.LocalVerdict, error) {
 	store, err := s.access.ClusterStore(ctx, local.Manifests.Cluster)
@@ -34,28 +36,42 @@ func (s *Service) JudgeLocal(ctx context.Context, local authorization.Local, rep
 	}
 
 	verdict, err := judge()
-	if err != nil || verdict.Missing == "" || repo.Git.URL == "" {
+	isSettled := verdict.Missing == "" && (verdict.HasPast || local.Commit == "")
+	if err != nil || isSettled || repo.Git.URL == "" {
 		return verdict, err
 	}
 
-	// A Git host that cannot answer leaves the verdict as it is, so that its ID is a way out.
-	missing, hostErr := s.judgeBranch(ctx, local, repo, planner)
-	if hostErr != nil {
-		missing = verdict.Missing + ", and the Git host cannot be asked: " + hostErr.Error()
+	// A Git host that cannot answer is a refusal, so that the ID is a way out.
+	cluster, book, err := s.judgeBranch(ctx, local, repo, planner)
+	if err != nil {
+		verdict.Missing = "the Git host cannot be asked for approvals: " + err.Error()
+		return verdict, ctx.Err()
 	}
-	if verdict, err = judge(); verdict.Missing != "" && missing != "" {
-		verdict.Missing = missing
+
+	// Say that one push adds a cluster, and an environment without approvals for it. The cluster has no rules stored that would object.
+	verdict, err = judge()
+	switch {
+	case book != "" && !verdict.HasPast:
+		verdict.Missing = book
+	case cluster != "" && verdict.Missing != "":
+		verdict.Missing = cluster
 	}
 	return verdict, err
 }
 
-// judgeBranch stores the verdict for one cluster at the command's commit, and returns what that lacks.
+// judgeBranch stores the verdict for one cluster at the command's commit. It returns what the cluster lacks there, and what the rules do.
 func (s *Service) judgeBranch(
 	ctx context.Context, local authorization.Local, repo RepositoryConfig, planner review.Planner,
-) (missing string, _ error) {
+) (cluster, book string, _ error) {
 	gitHost, err := openHost(repo, nil, s.log)
 	if err != nil {
-		return "", err
+		return "", "", err
+	}
+	describe := func(why condition.Condition) string {
+		if !why.IsSet() {
+			return ""
+		}
+		return fmt.Sprintf("commit %v: %v", why.Args["commit"], why.Args["why"])
 	}
 
 	err = withScratchMirror(repo, func(branch *manifests.Branch, dir string) error {
@@ -64,8 +80,7 @@ func (s *Service) judgeBranch(
 			return err
 		}
 		if isMerged, err := branch.IsDescendant(head, local.Commit); !isMerged {
-			missing = "the HEAD of this working copy is not on " + repo.Git.DescribeRef()
-			return err
+			return cmp.Or(err, fmt.Errorf("the manifests are not from a commit of %s", repo.Git.DescribeRef()))
 		}
 
 		pulls, err := branch.OpenPulls(filepath.Join(dir, "proposals"), "")
@@ -79,16 +94,24 @@ func (s *Service) judgeBranch(
 		check := authorization.New(authorization.Config{History: branch, Service: command, Reviews: merges, IsCommand: true, Log: s.log})
 
 		pass := check.Begin(ctx, local.Commit)
+		if book = describe(pass.RulesHold); book != "" {
+			book = rules.File + " lacks its approvals as of " + book
+		}
 		units, err := command.ReadUnits(local.Commit, pass.Rules.StateStore)
 		if err != nil {
 			return err
 		}
-		if hold := pass.Finish(ctx, units)[local.Manifests.Cluster.Name]; hold.Reason.IsSet() {
-			missing = fmt.Sprintf("commit %v: %v", hold.Reason.Args["commit"], hold.Reason.Args["why"])
+
+		// The command answers for one cluster.
+		name := local.Manifests.Cluster.Name
+		for path, unit := range units {
+			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(other desired.Cluster) bool { return other.Name != name })
+			units[path] = unit
 		}
+		cluster = describe(pass.Finish(ctx, units)[name].Reason)
 		return ctx.Err()
 	})
-	return missing, err
+	return cluster, book, err
 }
 
 // commandCheck implements [authorization.Service] for the one cluster of a command.
@@ -98,21 +121,8 @@ type commandCheck struct {
 	reader *manifests.Reader
 }
 
-// ReadUnits leaves out the other clusters, whose state stores the command's role may not read.
 func (c commandCheck) ReadUnits(commit, store string) (map[string]manifests.Unit, error) {
-	own := c.local.Manifests.Cluster
-	if store == "" {
-		store = own.StateStore() // as from --state-store
-	}
-
-	units, err := c.reader.At(commit, store)
-	maps.DeleteFunc(units, func(_ string, unit manifests.Unit) bool { return !slices.Contains(unit.Names, own.Name) })
-	for path, unit := range units {
-		unit.Names = []string{own.Name}
-		unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(other desired.Cluster) bool { return other.Name != own.Name })
-		units[path] = unit
-	}
-	return units, err
+	return c.reader.At(commit, cmp.Or(store, c.local.Manifests.Cluster.StateStore())) // the second may be from --state-store
 }
 
 func (c commandCheck) ReadAllUnits(commit, store string) (map[string]manifests.Unit, error) {

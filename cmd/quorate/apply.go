@@ -213,6 +213,10 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, files []
 		return err
 	}
 
+	if verdict.Rules != "" {
+		source = withStoredRules(verdict)
+	}
+
 	if planned.Drift != nil && planned.Drift.PreviouslyApplied {
 		source.earlier = nil // a correction of drift is no change to promote
 	}
@@ -223,10 +227,13 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, files []
 
 	return change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
 		a.audit, source.CommandLog = log, log
-		if err := change.saveVerdict(ctx, log, verdict); err != nil {
+		if err := change.releaseHolds(ctx, log); err != nil {
 			return err
 		}
-		return a.converge(ctx, session, cluster, source)
+		if err := a.converge(ctx, session, cluster, authorizingSource{Source: source, change: change, verdict: &verdict}); err != nil {
+			return err
+		}
+		return change.saveVerdict(ctx, &verdict) // an empty plan has had no start
 	})
 }
 

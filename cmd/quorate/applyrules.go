@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -74,6 +75,19 @@ func readLocalRules(ctx context.Context, cluster desired.Cluster, applied map[st
 		return !slices.Contains(after, nearest.EnvironmentFor(other.Path).Name)
 	})
 	return local, nil
+}
+
+// withStoredRules returns the rules for a copy of a cluster's manifests that has none beside it. Such a copy has no earlier environment
+// to apply first, so a change waits for those.
+func withStoredRules(verdict authorization.LocalVerdict) localRules {
+	local := localRules{path: verdict.File}
+	local.book.Rules, local.book.Problems = rules.Read([]byte(verdict.Rules))
+
+	for _, earlier := range local.book.Rules.EnvironmentFor(local.path).After {
+		why := earlier + " comes first, and is not beside these manifests; apply them from a clone"
+		local.book.Problems = append(local.book.Problems, desired.Problem{File: rules.File, Severity: desired.Error, Message: why})
+	}
+	return local
 }
 
 // EvaluateRules decides as a service would, which knows of no other cluster at work.

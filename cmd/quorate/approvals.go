@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
@@ -77,10 +78,10 @@ func (c localChange) listReleaseIDs() []string {
 	})
 }
 
-// saveVerdict makes the manifests the authorized ones, and tells a service to apply the commit that it holds.
-func (c localChange) saveVerdict(ctx context.Context, log *recording.CommandLog, verdict authorization.LocalVerdict) error {
+// releaseHolds tells a service to apply the commit that it holds, if --confirm has an ID for that.
+func (c localChange) releaseHolds(ctx context.Context, log *recording.CommandLog) error {
 	ids := c.listReleaseIDs()
-	if len(ids) == 0 && verdict.Next == nil {
+	if len(ids) == 0 {
 		return nil
 	}
 	store, service, err := c.readServiceCommit(ctx)
@@ -97,9 +98,39 @@ func (c localChange) saveVerdict(ctx context.Context, log *recording.CommandLog,
 			return err
 		}
 	}
+	return nil
+}
 
+// saveVerdict makes the manifests the authorized ones, unless they are already.
+func (c localChange) saveVerdict(ctx context.Context, verdict *authorization.LocalVerdict) error {
 	if verdict.Next == nil {
 		return nil
 	}
-	return authorization.Save(ctx, store, *verdict.Next)
+
+	store, err := c.provider.ClusterStore(ctx, c.cluster)
+	if err == nil {
+		err = authorization.Save(ctx, store, *verdict.Next)
+	}
+	if err == nil {
+		verdict.Next = nil
+	}
+	return err
+}
+
+// An authorizingSource saves the verdict of a command just before its first change. Say that a freeze stops the command. If the verdict
+// were saved by then, the service would hold its branch for lacking an edit that was never applied.
+type authorizingSource struct {
+	reconcile.Source
+	change  localChange
+	verdict *authorization.LocalVerdict
+}
+
+// RecordStart saves the verdict if the reconcile applies the manifests.
+func (s authorizingSource) RecordStart(ctx context.Context, result reconcile.Result, commit string) error {
+	if result.AppliesManifests() {
+		if err := s.change.saveVerdict(ctx, s.verdict); err != nil {
+			return err
+		}
+	}
+	return s.Source.RecordStart(ctx, result, commit)
 }

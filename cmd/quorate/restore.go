@@ -139,7 +139,10 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 	queue := func(ctx context.Context) error { return r.queueRestore(ctx, planned, id) }
 	return r.change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
 		r.audit = log
-		if err := r.change.saveVerdict(ctx, log, r.verdict); err != nil {
+		if err := r.change.releaseHolds(ctx, log); err != nil {
+			return err
+		}
+		if err := r.change.saveVerdict(ctx, &r.verdict); err != nil {
 			return err
 		}
 		if err := log.RunStep(ctx, "queue", id, queue); err != nil {

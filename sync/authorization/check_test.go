@@ -227,6 +227,10 @@ func TestJudgeLocal(t *testing.T) {
 		"a risky copy outside a clone": {
 			stored: recorded, local: Local{Manifests: open, Rules: none, Exists: true}, wantMissing: "a security change", wantSaved: true,
 		},
+		"an export with other rules": {
+			stored: recorded, local: Local{Manifests: applied, Rules: &Version{Rules: labRules + "atOnce: 2\n"}, Exists: true},
+			wantMissing: "the rules", wantSaved: true,
+		},
 		"no rules and no record":       {local: inClone(open, none)},
 		"a free change with no record": {local: inClone(tagged, book), wantMissing: "nothing records", wantSaved: true},
 		"an adoption":                  {local: Local{Manifests: open, Rules: book, Commit: "b", Exists: true}, wantSaved: true},

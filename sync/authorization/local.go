@@ -28,7 +28,11 @@ type Local struct {
 type LocalVerdict struct {
 	// Missing says which approvals they lack, or is empty. ID then passes them all the same.
 	Missing, ID string
-	// Next is what to [Save] before they are applied, or nil if the state store needs no change.
+	// Rules is the text of the stored rules, and File the cluster's place in them, for manifests that have none of their own.
+	Rules, File string
+	// HasPast is false if nothing was authorized before, so that the manifests were judged by their own rules.
+	HasPast bool
+	// Next is what to [Save] when they are applied, or nil if the state store needs no change.
 	Next *Stored
 }
 
@@ -39,28 +43,29 @@ func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Loc
 	start := stored.readPoint(wanted.Cluster.Name)
 	hasPast := stored.Serial != 0 && (local.Exists || !start.Cluster.Policy.Deletion || wanted.Cluster.Policy.Deletion)
 
-	// A copy of the manifests outside a clone has no place. It does not take the cluster away from its environment or its rules.
+	// A copy of the manifests alone has no place. It does not take the cluster away from its environment or its rules.
+	verdict := LocalVerdict{HasPast: hasPast}
 	book := Version{Rules: stored.Rules}
 	wantedRules := *cmp.Or(local.Rules, &book)
-	if hasPast && local.Commit == "" {
+	if isLoose := local.Commit == "" && wantedRules.Rules == ""; hasPast && isLoose {
 		wanted.Cluster.File, wantedRules = stored.File, book
+		verdict.Rules, verdict.File = stored.Rules, stored.File
 	}
 	if !hasPast {
 		start, book = point{isUnknown: local.Exists}, wantedRules
-		if !book.parseRules().HasApprovals() && stored.Serial == 0 {
-			return LocalVerdict{}, nil
-		}
 	}
+	verdict.ID = releaseID(wanted, wantedRules, stored.Serial)
 
 	next := stored.withVersion(wanted, cmp.Or(local.Commit, stored.Commit))
 	if next.Rules != wantedRules.Rules {
 		next.Rules, next.RulesCommit = wantedRules.Rules, local.Commit
 	}
-	if hasPast && next.says(stored) {
-		return LocalVerdict{}, nil
+	needsNoRecord := stored.Serial == 0 && !book.parseRules().HasApprovals()
+	if needsNoRecord || (hasPast && next.says(stored)) {
+		return verdict, nil
 	}
 
-	verdict := LocalVerdict{Next: &next}
+	verdict.Next = &next
 	if isAdopted := !hasPast && local.Exists && !local.ChangesExisting; isAdopted {
 		return verdict, nil
 	}
@@ -68,22 +73,14 @@ func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Loc
 	needs, mayNeed, err := listClusterNeeds(book.parseRules(), start, wanted, func() (Assessment, error) {
 		return assessor.Assess(ctx, start.clusterOrNil(), wanted.Cluster)
 	})
-	if err != nil && !errors.Is(err, ErrUnrenderable) {
-		return LocalVerdict{}, err
-	}
-	needs = slices.Concat(listRulesNeeds(book.parseRules(), book, wantedRules), needs, mayNeed)
-
-	switch {
-	case err != nil:
+	if errors.Is(err, ErrUnrenderable) {
 		verdict.Missing = err.Error()
-	case len(needs) > 0:
-		verdict.Missing = describeLocalNeeds(needs, start)
-	default:
 		return verdict, nil
 	}
-
-	verdict.ID = releaseID(wanted, wantedRules, stored.Serial)
-	return verdict, nil
+	if needs = slices.Concat(listRulesNeeds(book.parseRules(), book, wantedRules), needs, mayNeed); len(needs) > 0 {
+		verdict.Missing = describeLocalNeeds(needs, start)
+	}
+	return verdict, err
 }
 
 // releaseID returns the ID that passes manifests and their rules without their approvals. A service and a command print the same one.

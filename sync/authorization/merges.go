@@ -83,11 +83,41 @@ func (w *walk) listCommits(steps []gitrepo.Step, before Version) ([]merge, error
 	return merges, nil
 }
 
+// maxSearchedVersions bounds the search for the commit of a version. Each costs a run of the templates.
+const maxSearchedVersions = 50
+
+// findBase returns the commit after which the merges are judged, or "" for all.
+//
+// Say that on call applies an edit from a branch, which is then squashed. The mirror lacks the authorized commit, but a later one has
+// the same manifests.
+func (w *walk) findBase(start point) (string, error) {
+	isNew := start.commit == "" && start.identity() == "" && !start.isUnknown
+	switch {
+	case w.check.cfg.History.HasCommit(start.commit), isNew && w.check.cfg.IsCommand:
+		return start.commit, nil
+	case w.record.Head != w.head || start.identity() == "":
+		return w.record.Head, nil
+	}
+
+	all, err := w.readLine("", w.head)
+	if err != nil {
+		return "", err
+	}
+	changes := slices.DeleteFunc(slices.Clone(all.steps), func(step gitrepo.Step) bool { return !containsAny(w.paths, step.Paths) })
+	for _, step := range slices.Backward(changes[max(0, len(changes)-maxSearchedVersions):]) {
+		version, err := w.readVersion(step.Commit)
+		if err != nil || (version != nil && version.identity() == start.identity()) {
+			return step.Commit, err
+		}
+	}
+	return w.head, nil
+}
+
 // listChanges returns the commits that lead from an authorized version to wanted, which the head has.
 func (w *walk) listChanges(start point, wanted Version) ([]merge, error) {
-	base := start.commit
-	if !w.check.cfg.History.HasCommit(base) && (base != "" || !w.check.cfg.IsCommand || start.isUnknown) {
-		base = w.record.Head
+	base, err := w.findBase(start)
+	if err != nil {
+		return nil, err
 	}
 	found, err := w.readLine(base, w.head)
 	if err != nil {
