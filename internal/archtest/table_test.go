@@ -309,7 +309,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/pauses": {
 		[]string{
-			"desired", "internal/topology", "internal/watchdog", "sync/access", "sync/audit/recording", "sync/leader", "sync/state",
+			"desired", "internal/condition", "internal/topology", "internal/watchdog", "sync/access", "sync/audit/recording", "sync/leader", "sync/state",
 			"sync/view/web",
 		},
 		"it watches pauses, and reaches the loop through an interface of its own",

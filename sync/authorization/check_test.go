@@ -108,6 +108,39 @@ func TestCheckFindsTheRulesThatAClusterHasLeftBehind(t *testing.T) {
 	l.wantHeld("in a repository without rules", one)
 }
 
+func TestCheckJudgesAPulledCommitByTheRulesThatItMet(t *testing.T) {
+	l := newLab(t)
+	l.git("rm", "-q", rules.File)
+	l.commit()
+	if err := Confirm(t.Context(), l.storeOf(one), l.poll()[one].id); err != nil {
+		t.Fatal(err)
+	}
+	l.wantHeld("without rules")
+
+	l.git("checkout", "-q", "-b", "stale")
+	l.push(fileOf(one), withOpenSSH(manifestOf(one)))
+	l.git("checkout", "-q", "main")
+	l.push(rules.File, labRules)
+	l.git("checkout", "-q", "stale")
+	l.git("merge", "-q", "--no-edit", "main")
+	l.git("checkout", "-q", "-B", "main")
+	l.wantHeld("after the push", one)
+}
+
+func TestCheckFindsWhatACommandHasAppliedFromABranch(t *testing.T) {
+	l := newLab(t)
+	l.push(fileOf(one), withTag(manifestOf(one)))
+	l.push("README.md", "Our clusters")
+	l.poll()
+	squashed := l.record.Head
+
+	w := walk{Pass: l.check.Begin(t.Context(), squashed), key: one, paths: []string{"prod"}, book: []point{{}}}
+	base, err := w.findBase(point{Version: versionOf(t, one, withTag(manifestOf(one))), commit: strings.Repeat("a", 40)})
+	if want, _ := l.branch.Parent(squashed); err != nil || base != want {
+		t.Errorf("findBase() = %s, %v, want the commit with those manifests, %s", base, err, want)
+	}
+}
+
 func TestCheckTakesNoVerdictFromAStoreThatOnlyTheHeadNames(t *testing.T) {
 	const name = "three.example.com"
 	l := newLab(t)

@@ -200,11 +200,7 @@ func (w *walk) joinByPull(ctx context.Context, commits []merge) (merges []merge,
 
 // findPull returns the pull request that has brought a commit, or zero.
 func (w *walk) findPull(ctx context.Context, m merge) (int, error) {
-	reviews := w.check.cfg.Reviews
-	ask := func(commit string) (int, error) {
-		return w.namedPulls.get(commit, func() (int, error) { return reviews.FindPull(ctx, commit) })
-	}
-	if number, err := ask(m.commit); number != 0 || err != nil {
+	if number, err := w.askForPull(ctx, m.commit); number != 0 || err != nil {
 		return number, err
 	}
 
@@ -217,12 +213,12 @@ func (w *walk) findPull(ctx context.Context, m merge) (int, error) {
 			continue
 		}
 
-		number, err := ask(later)
+		number, err := w.askForPull(ctx, later)
 		if err != nil {
 			return 0, err
 		}
 		if number != 0 {
-			if isOwn, err := reviews.IsFromPull(ctx, w.head, number, m.commit); !isOwn {
+			if isOwn, err := w.check.cfg.Reviews.IsFromPull(ctx, w.head, number, m.commit); !isOwn {
 				return 0, err
 			}
 			return number, nil
@@ -234,6 +230,11 @@ func (w *walk) findPull(ctx context.Context, m merge) (int, error) {
 		w.check.mu.Unlock()
 	}
 	return 0, nil
+}
+
+// askForPull returns the pull request that the Git host names for a commit, or zero.
+func (p *Pass) askForPull(ctx context.Context, commit string) (int, error) {
+	return p.namedPulls.get(commit, func() (int, error) { return p.check.cfg.Reviews.FindPull(ctx, commit) })
 }
 
 // containsAny reports whether one of the files is, or is below, one of the paths.

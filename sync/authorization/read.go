@@ -1,6 +1,8 @@
 package authorization
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,6 +20,8 @@ type point struct {
 	commit string
 	// isUnknown is set in place of the version of a cluster that exists.
 	isUnknown bool
+	// isMerged is set if commit has several parents.
+	isMerged bool
 }
 
 // readVersion returns what a commit says of the walk's cluster or of the rules, or nil if that is not valid.
@@ -41,6 +45,25 @@ func (w *walk) rulesAt(commit string) rules.Rules {
 		}
 	}
 	return w.book[0].parseRules()
+}
+
+// findRulesFor returns the rules that were in force when a merge reached the branch.
+//
+// Say that approvals are added to the rules, and Ann then runs git pull over a commit of her own, and pushes. Her commit does not
+// descend from those rules, but it has reached the branch after them.
+func (w *walk) findRulesFor(ctx context.Context, m merge) (rules.Rules, error) {
+	for _, at := range slices.Backward(w.book[1:]) {
+		if isLater, err := w.check.cfg.History.IsDescendant(cmp.Or(m.parent, m.commit), at.commit); isLater || err != nil {
+			return at.parseRules(), err
+		}
+		if !at.isMerged || m.pull != 0 {
+			continue
+		}
+		if number, err := w.askForPull(ctx, at.commit); number == 0 {
+			return at.parseRules(), err
+		}
+	}
+	return w.book[0].parseRules(), nil
 }
 
 // readEntry returns the version that an entry names. It is unknown if neither this process nor the mirror has it.

@@ -119,7 +119,7 @@ func (w *walk) run(ctx context.Context, start point, wanted Version) result {
 		for _, part := range append(w.waiting, passed) {
 			w.pulls = append(w.pulls, lists.Subtract(part.approved, w.pulls)...)
 		}
-		w.reached = append(w.reached, point{Version: m.after, commit: m.commit})
+		w.reached = append(w.reached, point{Version: m.after, commit: m.commit, isMerged: len(m.sides) > 0})
 		if len(w.pulls) > counted || w.key == RulesKey {
 			w.settled = w.newest()
 		}
@@ -305,14 +305,18 @@ func (w *walk) judge(ctx context.Context, from point, m merge, later []merge, us
 	return passed, refusal{}
 }
 
-// listNeeds returns [Query.Needs] and [Query.MayNeed], by the rules that were authorized when the merge began.
+// listNeeds returns [Query.Needs] and [Query.MayNeed].
 func (w *walk) listNeeds(ctx context.Context, from point, m merge) (needs, mayNeed rules.Needs, _ error) {
-	if w.key != RulesKey {
-		return listClusterNeeds(w.rulesAt(cmp.Or(m.parent, m.commit)), from, m.after, func() (Assessment, error) { return w.assess(ctx, from.Version, m.after) })
+	// Rules that are not authorized themselves would let their own successor pass.
+	if w.key == RulesKey {
+		return listRulesNeeds(w.newest().parseRules(), from.Version, m.after), nil, nil
 	}
 
-	// Rules that are not authorized themselves would let their own successor pass.
-	return listRulesNeeds(w.newest().parseRules(), from.Version, m.after), nil, nil
+	book, err := w.findRulesFor(ctx, m)
+	if err != nil {
+		return nil, nil, err
+	}
+	return listClusterNeeds(book, from, m.after, func() (Assessment, error) { return w.assess(ctx, from.Version, m.after) })
 }
 
 // assess runs kops once for each pair of versions.

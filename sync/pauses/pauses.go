@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
@@ -217,6 +218,11 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 	}
 	if err := w.Audit.AppendCommands(limited, store, cluster.Name, commit, doc.NewestRecord); err != nil {
 		w.Log.Warn("cannot write a command's record to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
+	}
+
+	// The command may have confirmed a new history, which no commit would tell the service.
+	if w.Board.Status(cluster.Name).SyncReason().Is(condition.HistoryUnrelated) {
+		w.Controller.Requeue(ctx, cluster.Name)
 	}
 
 	w.Audit.PushSoon()
