@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// botAccountPattern matches the names of GitHub's and GitLab's bot accounts.
-var botAccountPattern = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
+// botAccountPattern matches the names that GitHub and GitLab choose for bots. A service account on GitLab can have any other.
+var botAccountPattern = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)|^service_account_`)
 
 // Approvers returns the users whose approval of a pull request passes [CheckApproval].
 func Approvers(ctx context.Context, h Host, pr PullRequest) (approvers []string, _ error) {
@@ -38,7 +38,7 @@ func CheckApproval(ctx context.Context, h Host, pr PullRequest, review Review) (
 	switch {
 	case strings.EqualFold(review.Author, pr.Author):
 		return "the author", nil
-	case botAccountPattern.MatchString(review.Author):
+	case review.ByBot, botAccountPattern.MatchString(review.Author):
 		return "a bot", nil
 	case !pr.MergedAt.IsZero() && review.At.After(pr.MergedAt):
 		return "approved after the merge", nil

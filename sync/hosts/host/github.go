@@ -359,37 +359,3 @@ func convertGitHubReview(review *github.PullRequestReview) Review {
 		Approved: state == "APPROVED",
 	}
 }
-
-// listTeamMembers leaves out the members of child teams, whose maintainers can add anyone. Servers that do not mark them as inherited
-// yet count them. See https://docs.github.com/en/rest/teams/members#list-team-members
-func (h *gitHub) listTeamMembers(ctx context.Context, team string, page int) ([]string, int, error) {
-	org, slug, ok := strings.Cut(team, "/")
-	if !ok || strings.Contains(slug, "/") {
-		return nil, 0, &Error{Class: ErrNotFound}
-	}
-
-	// The client library does not know that field.
-	type member struct {
-		Login     string `json:"login"`
-		Inherited bool   `json:"inherited"`
-	}
-	path := fmt.Sprintf("orgs/%s/teams/%s/members?page=%d&per_page=%d", org, slug, page, gitHubPageSize)
-	request, err := h.client.NewRequest(ctx, http.MethodGet, path, nil)
-	if err != nil {
-		return nil, 0, err
-	}
-
-	var members []*member
-	resp, err := h.client.Do(request, &members)
-	if err != nil {
-		return nil, 0, err
-	}
-
-	logins := convertAll(members, func(m *member) string {
-		if m.Inherited {
-			return ""
-		}
-		return m.Login
-	})
-	return logins, nextGitHubPage(resp, page, len(members)), nil
-}

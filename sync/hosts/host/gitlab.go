@@ -343,12 +343,18 @@ func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int,
 		return nil, 0, err
 	}
 
-	reviews := convertAll(approvals.ApprovedBy, func(approval *gitlab.MergeRequestApproverUser) Review {
+	var reviews []Review
+	for _, approval := range withoutNils(approvals.ApprovedBy) {
 		if approval.User == nil {
-			return Review{}
+			continue
 		}
 
-		review := Review{Author: approval.User.Username, Approved: true, At: noted[approval.User.Username]}
+		isBot, err := h.isBot(ctx, approval.User)
+		if err != nil {
+			return nil, 0, err
+		}
+
+		review := Review{Author: approval.User.Username, Approved: true, At: noted[approval.User.Username], ByBot: isBot}
 		if approval.ApprovedAt != nil {
 			review.At = *approval.ApprovedAt
 		}
@@ -357,8 +363,8 @@ func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int,
 		} else {
 			review.Commit = headAt(versions, review.At)
 		}
-		return review
-	})
+		reviews = append(reviews, review)
+	}
 	return reviews, 0, nil
 }
 

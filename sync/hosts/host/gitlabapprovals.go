@@ -43,6 +43,30 @@ func (h *gitLab) findApprovalNotes(
 	return approvedAt, nil
 }
 
+// isBot reports whether a user is a service account, or the user of an access token. Say a Maintainer creates a service account, gives it
+// the name of a person, and lets it approve their own change. Only the user's own record tells it from a person
+// (https://docs.gitlab.com/api/users/#get-a-single-user).
+func (h *gitLab) isBot(ctx context.Context, approver *gitlab.BasicUser) (_ bool, err error) {
+	id := approver.ID
+	if id == 0 {
+		if id, err = h.findUserID(ctx, approver.Username); err != nil {
+			return false, err
+		}
+	}
+
+	user, _, err := h.client.Users.GetUser(id, nil, gitlab.WithContext(ctx))
+	if isNotFound(ctx, err) {
+		return false, nil // the user has been deleted, and so has no role with which an approval would count
+	}
+	if err != nil {
+		return false, err
+	}
+	if user == nil {
+		return false, &Error{Class: ErrUnavailable, Detail: "the record of a reviewer is empty"}
+	}
+	return user.Bot, nil
+}
+
 // findOnlyHead returns the head commit of a merge request that has never had another, or "".
 func findOnlyHead(versions []*gitlab.MergeRequestDiffVersion) string {
 	var head string

@@ -55,13 +55,37 @@ func TestGitLabReplacesANewPendingJobOnlyWithAResult(t *testing.T) {
 	}
 }
 
+func TestAServiceAccountWithThePlainNameOfAPersonDoesNotApprove(t *testing.T) {
+	g := newFakeGitLab(t)
+	g.serviceAccount = "bob"
+	pull := &fakePull{number: 1, author: "cleo", head: forgeTip, opened: g.now()}
+	pull.approvals = []approval{{reviewer: "ada", at: g.now()}, {reviewer: "bob", at: g.now()}}
+	g.pulls = append(g.pulls, pull)
+
+	got, err := host.Approvers(t.Context(), g.open(t), host.PullRequest{Number: 1, Author: "cleo", Head: forgeTip})
+	if !slices.Equal(got, []string{"ada"}) || err != nil {
+		t.Errorf("Approvers() = %v, %v; want only ada", got, err)
+	}
+}
+
+func TestNoApprovalCountsWhileGitLabDoesNotSayWhoIsABot(t *testing.T) {
+	api := cannedAPI{
+		"/approvals": `{"approved_by": [{"user": {"id": 5, "username": "ada"}, "approved_at": "2026-03-01T11:00:00Z"}]}`,
+		"/versions":  `[{"head_commit_sha": "TIP", "created_at": "2026-03-01T10:00:00Z"}]`,
+	}
+	if got, err := api.open(t, host.GitLab).Reviews(t.Context(), 7); !errors.Is(err, host.ErrUnavailable) {
+		t.Errorf("Reviews() = %+v, %v; want ErrUnavailable", got, err)
+	}
+}
+
 // fakeGitLab serves a forge through GitLab's API. Requests are validated against an OpenAPI description that was written from
 // GitLab's documentation. Responses have the fields of the documentation's examples.
 type fakeGitLab struct {
 	*forgeFixture
 
-	pipelines []pipeline
-	jobAge    time.Duration // how far the creation time of a new job is backdated
+	serviceAccount string // the name of a user that is a bot
+	pipelines      []pipeline
+	jobAge         time.Duration // how far the creation time of a new job is backdated
 }
 
 func newFakeGitLab(t *testing.T) *fakeGitLab {
@@ -71,6 +95,7 @@ func newFakeGitLab(t *testing.T) *fakeGitLab {
 	for pattern, serve := range map[string]http.HandlerFunc{
 		"GET /user":                          g.getUser,
 		"GET /users":                         g.listUsers,
+		"GET /users/{user}":                  g.getUserByID,
 		"POST /projects/{id}/statuses/{sha}": g.postStatus,
 		"GET /projects/{id}/repository/commits/{sha}/statuses":       g.listStatuses,
 		"GET /projects/{id}/repository/branches/{branch}":            g.getBranch,
@@ -143,6 +168,19 @@ func (g *fakeGitLab) listUsers(w http.ResponseWriter, r *http.Request) {
 		found = append(found, r.URL.Query().Get("username"))
 	}
 	replyPage(w, r, found, g.renderUser)
+}
+
+// getUserByID is the only call that says whether a user is a bot.
+func (g *fakeGitLab) getUserByID(w http.ResponseWriter, r *http.Request) {
+	for name := range g.roles {
+		if strconv.Itoa(g.userID(name)) == r.PathValue("user") {
+			user := g.renderUser(name)
+			user["bot"] = name == g.serviceAccount
+			reply(w, http.StatusOK, user)
+			return
+		}
+	}
+	reply(w, http.StatusNotFound, map[string]string{"message": "404 User Not Found"})
 }
 
 // job is a commit status in a pipeline. A pipeline's ID is its position in fakeGitLab.pipelines, starting at 1.

@@ -29,7 +29,8 @@ func TestAnApprovalWithoutATimeIsMatchedToItsCommit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			api := cannedAPI{
-				"/approvals": `{"approved_by": [{"user": {"username": "ada"}}]}`,
+				"/approvals": `{"approved_by": [{"user": {"id": 5, "username": "ada"}}]}`,
+				"/users/5":   `{"bot": false}`,
 				"/versions":  "[" + tc.versions + "]",
 				"/notes":     "[" + tc.notes + "]",
 			}

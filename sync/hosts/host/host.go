@@ -134,11 +134,13 @@ type Review struct {
 	Commit   string
 	Approved bool // false: changes were asked for, or the approval was dismissed
 	At       time.Time
+	// ByBot is set if the host says that Author is no person.
+	ByBot bool
 }
 
 // Equal reports whether two reviews are the same.
 func (r Review) Equal(other Review) bool {
-	return r.Author == other.Author && r.Commit == other.Commit && r.Approved == other.Approved && r.At.Equal(other.At)
+	return r.Author == other.Author && r.Commit == other.Commit && r.Approved == other.Approved && r.At.Equal(other.At) && r.ByBot == other.ByBot
 }
 
 // Kind is a type of Git host, such as GitHub.

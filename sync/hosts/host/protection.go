@@ -75,13 +75,20 @@ func (h *gitHub) protection(ctx context.Context, branch string) (found Protectio
 	}
 
 	classic, _, err := h.client.Repositories.GetBranchProtection(ctx, h.owner, h.name, branch)
-	if err != nil && !errors.Is(err, github.ErrBranchNotProtected) {
+	if err != nil && !isUnprotected(ctx, err) {
 		return found, err
 	}
 	checks := classic.GetRequiredStatusChecks()
 	found.Pushes = max(found.Pushes, allowedIf(classic.GetRequiredPullRequestReviews() == nil))
 	found.OutdatedMerges = max(found.OutdatedMerges, allowedIf(checks == nil || !checks.Strict))
 	return found, nil
+}
+
+// isUnprotected tells GitHub's 404 for a branch without protection from the one for a token that may not see it. The client library
+// does that only for its own type of error, which [apiTransport] replaces.
+func isUnprotected(ctx context.Context, err error) bool {
+	answer, isAnswer := errors.AsType[*Error](classifyError(ctx, err))
+	return isAnswer && errors.Is(answer, ErrNotFound) && answer.Detail == "Branch not protected"
 }
 
 func (h *gitLab) protection(ctx context.Context, branch string) (Protection, error) {

@@ -125,6 +125,22 @@ func TestProtection(t *testing.T) {
 	}
 }
 
+func TestGitHubsUnprotectedBranchAllowsEverything(t *testing.T) {
+	for message, want := range map[string]host.Setting{"Branch not protected": host.Allowed, "Not Found": host.Hidden} {
+		mux := http.NewServeMux()
+		mux.HandleFunc("/api/v3/repos/acme/clusters", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
+		mux.HandleFunc("/api/v3/repos/acme/clusters/rules/branches/main", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "[]") })
+		mux.HandleFunc("/api/v3/repos/acme/clusters/branches/main/protection", func(w http.ResponseWriter, _ *http.Request) {
+			reply(w, http.StatusNotFound, map[string]string{"message": message})
+		})
+
+		got, err := openGitHubServer(t, mux).Protection(t.Context(), "main")
+		if got != (host.Protection{Pushes: want, OutdatedMerges: want}) || err != nil {
+			t.Errorf("after %q, Protection() = %+v, %v; want %v", message, got, err, want)
+		}
+	}
+}
+
 func TestRetargeted(t *testing.T) {
 	for kind, api := range map[host.Kind]cannedAPI{
 		host.GitHub: {"/issues/7/events": `[{"event": "base_ref_changed", "created_at": "2026-01-02T00:00:00Z"},

@@ -19,6 +19,12 @@ paths:
         - {name: page, in: query, required: false, schema: {type: integer, minimum: 1}}
         - {name: per_page, in: query, required: false, schema: {type: integer, minimum: 1, maximum: 100}}
       responses: {'200': {description: ok, content: {application/json: {schema: {type: array, items: {type: object}}}}}}
+  '/users/{id}':
+    get:
+      externalDocs: {url: 'https://docs.gitlab.com/api/users/#get-a-single-user'}
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: integer}}
+      responses: {'200': {description: ok, content: {application/json: {schema: {type: object}}}}}
   '/projects/{id}/statuses/{sha}':
     post:
       externalDocs: {url: 'https://docs.gitlab.com/api/commits/#set-commit-pipeline-status'}
