@@ -28,8 +28,7 @@ var autoScalingGroupFields = []fieldComparator{
 }
 
 // OldTemplateCannotJoin reports whether workers launched from the group's current template can no longer join once the control
-// plane has rolled. That happens when the primary key pair of the cluster CA changes: kops-controller rejects a node that
-// expects a different one.
+// plane has rolled. That happens when the primary key pair of the cluster CA changes, or that of Cilium's etcd.
 func (c Change) OldTemplateCannotJoin() bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
@@ -37,9 +36,7 @@ func (c Change) OldTemplateCannotJoin() bool {
 		return false
 	}
 
-	before := topology.BootKeypairID(have.BootFiles, "kubernetes-ca")
-	after := topology.BootKeypairID(want.BootFiles, "kubernetes-ca")
-	return before != "" && after != "" && before != after
+	return topology.HasNewSigner(have.BootFiles, want.BootFiles)
 }
 
 // classifyDetachments allows any change to a group's load balancers or target groups. If any is detached, it also returns a

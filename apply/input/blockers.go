@@ -136,12 +136,10 @@ func findWorkerBootChange(change diff.Change) (_ workerBootChange, found bool) {
 	if change.ReplacesKarpenterNodes() {
 		want, _ := change.Want.(topology.StoreFile)
 		have, _ := change.Have.(topology.StoreFile)
-		oldCA := topology.BootKeypairID(have.Files(), "kubernetes-ca")
-		newCA := topology.BootKeypairID(want.Files(), "kubernetes-ca")
 		return workerBootChange{
 			oldVersion: topology.BootVersion(have.Files()),
 			newVersion: topology.BootVersion(want.Files()),
-			hasNewCA:   oldCA != "" && newCA != "" && oldCA != newCA,
+			hasNewCA:   topology.HasNewSigner(have.Files(), want.Files()),
 		}, true
 	}
 

@@ -3,6 +3,7 @@ package prune_test
 import (
 	"net/netip"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/diff"
@@ -67,11 +68,18 @@ func TestAnOldTemplateCannotJoinAfterTheCAIsPromoted(t *testing.T) {
 		config := "CAs:\n  kubernetes-ca: x\nKeypairIDs:\n  etcd: \"9\"\n  kubernetes-ca: \"" + id + "\"\nKubernetesVersion: 1.34.1\n"
 		return topology.AutoScalingGroup{Role: role, BootFiles: []topology.BootFile{{Path: "igconfig/node/nodes/nodeupconfig.yaml", Content: config}}}
 	}
+	withCilium := func(id string) topology.AutoScalingGroup {
+		workers := group(topology.Worker, "1")
+		workers.BootFiles[0].Content = strings.Replace(workers.BootFiles[0].Content, `etcd: "9"`, "etcd-clients-ca-cilium: "+id, 1)
+		return workers
+	}
 	for name, c := range map[string]struct {
 		have, want topology.AutoScalingGroup
 		cannotJoin bool
 	}{
 		"another primary key pair": {group(topology.Worker, "1"), group(topology.Worker, "2"), true},
+		"another one for Cilium":   {withCilium("7"), withCilium("8"), true},
+		"Cilium gets its etcd":     {group(topology.Worker, "1"), withCilium("8"), false},
 		"the same one":             {group(topology.Worker, "1"), group(topology.Worker, "1"), false},
 		"an unknown one":           {topology.AutoScalingGroup{}, group(topology.Worker, "2"), false},
 		"the control plane":        {group(topology.ControlPlane, "1"), group(topology.ControlPlane, "2"), false},

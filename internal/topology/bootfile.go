@@ -53,9 +53,22 @@ func BootVersion(files []BootFile) string {
 	return ""
 }
 
-// BootKeypairID returns the ID of the primary key pair that the nodeup configuration among files lists for a keyset, such as
+// HasNewSigner reports whether two sets of a worker's boot files name different key pairs for a CA from which kops-controller issues
+// its certificates. kops-controller rejects a node that expects another key pair than its own.
+func HasNewSigner(before, after []BootFile) bool {
+	for _, keyset := range []string{"kubernetes-ca", "etcd-clients-ca-cilium"} {
+		oldID := bootKeypairID(before, keyset)
+		newID := bootKeypairID(after, keyset)
+		if oldID != "" && newID != "" && oldID != newID {
+			return true
+		}
+	}
+	return false
+}
+
+// bootKeypairID returns the ID of the primary key pair that the nodeup configuration among files lists for a keyset, such as
 // kubernetes-ca. It returns "" if there is none.
-func BootKeypairID(files []BootFile, keyset string) string {
+func bootKeypairID(files []BootFile, keyset string) string {
 	for _, file := range files {
 		if !file.IsNodeupConfig() {
 			continue
