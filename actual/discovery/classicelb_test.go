@@ -7,10 +7,12 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -156,5 +158,37 @@ func TestClassicELBAttachedToGroupIsObserved(t *testing.T) {
 	want := []topology.Ref{{Kind: topology.KindClassicELB, Name: "api." + cluster}}
 	if d := cmp.Diff(want, got.ClassicLoadBalancers); d != "" || !strings.HasPrefix(state.Bindings[want[0]], "api-of-old") {
 		t.Errorf("(-want +got):\n%s bound to %s", d, state.Bindings[want[0]])
+	}
+}
+
+func TestAnInstanceInAZoneThatAClassicELBLacksIsUnused(t *testing.T) {
+	w := newSimulatorWorld(t)
+	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+	w.createInternetGateway(vpc, baseTags(cluster))
+	subnets := []string{
+		w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags("a."+cluster)),
+		w.createSubnet(vpc, zones[1], "172.20.1.0/24", baseTags("b."+cluster)),
+	}
+	w.createClassicELB("shop", subnets[0], w.createSecurityGroup(vpc, "shop", baseTags("shop")), baseTags("shop"))
+
+	var instances []classictypes.Instance
+	for _, subnet := range subnets {
+		out := must[*ec2.RunInstancesOutput](w)(w.EC2.RunInstances(t.Context(), &ec2.RunInstancesInput{
+			ImageId: &w.ami, InstanceType: "t3.medium", SubnetId: &subnet, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+		}))
+		instances = append(instances, classictypes.Instance{InstanceId: out.Instances[0].InstanceId})
+	}
+	must[*classicelb.RegisterInstancesWithLoadBalancerOutput](w)(w.ClassicELB.RegisterInstancesWithLoadBalancer(t.Context(),
+		&classicelb.RegisterInstancesWithLoadBalancerInput{LoadBalancerName: aws.String("shop"), Instances: instances}))
+	w.settle()
+
+	got, err := discovery.ReadClassicHealth(t.Context(), w.ClassicELB, "shop")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []actual.TargetState{actual.TargetHealthy, actual.TargetUnused} {
+		if state := got[*instances[i].InstanceId]; state != want {
+			t.Errorf("the instance in %s is %s, want %s", zones[i], state, want)
+		}
 	}
 }

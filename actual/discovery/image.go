@@ -140,11 +140,16 @@ func observeImages(ctx context.Context, o *discovery) error {
 	return nil
 }
 
-// newestImage returns the most recently created image, which is the one that kops picks, or nil if there is none. AWS's
-// creation dates sort as strings.
+// newestImage returns the most recently created image, or nil if there is none. AWS's creation dates sort as strings.
+//
+// A publisher withdraws a bad build by deprecating it, and kops then no longer sees it. So a deprecated image is returned only if there
+// is no other, as for an ID or an exact name.
 func newestImage(images []ec2types.Image) *ec2types.Image {
 	if len(images) == 0 {
 		return nil
+	}
+	if current := slices.DeleteFunc(slices.Clone(images), isDeprecated); len(current) > 0 {
+		images = current
 	}
 
 	sortKey := func(image ec2types.Image) string {
@@ -152,6 +157,12 @@ func newestImage(images []ec2types.Image) *ec2types.Image {
 	}
 	latest := slices.MaxFunc(images, func(a, b ec2types.Image) int { return strings.Compare(sortKey(a), sortKey(b)) })
 	return &latest
+}
+
+// isDeprecated reports whether the image's deprecation has begun. Every public image has a date for that from the start.
+func isDeprecated(image ec2types.Image) bool {
+	at, err := time.Parse(time.RFC3339, aws.ToString(image.DeprecationTime))
+	return err == nil && !at.After(time.Now())
 }
 
 // rootSize returns the size of an image's root volume in GiB, or zero if the image does not specify it.

@@ -1,6 +1,7 @@
 package discovery_test
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ssm"
 
 	"github.com/quorate/quorate/actual/discovery"
+	"github.com/quorate/quorate/internal/permissions"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 )
@@ -46,6 +48,54 @@ func TestAnImageNameThatAWSRejectsIsOnlyMissing(t *testing.T) {
 	for name, exists := range want {
 		if _, found := state.Facts.Architectures[name]; found != exists {
 			t.Errorf("%s is found: %t, want %t", name, found, exists)
+		}
+	}
+}
+
+func TestAWildcardSkipsABuildThatItsPublisherHasDeprecated(t *testing.T) {
+	const prefix = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-"
+	w := newSimulatorWorld(t)
+	resolve := func(suffix string, deprecated ...string) string {
+		w.region.SetCatalog(awssim.Catalog{Release: "20260901", EarlierReleases: []string{"20260801"}, Deprecated: deprecated})
+		state := w.observe(func(s *discovery.Scope) { s.Images = []string{prefix + suffix} })
+		return state.Bindings[topology.Ref{Kind: topology.KindImage, Name: prefix + suffix}]
+	}
+	older, newer := resolve("20260801"), resolve("20260901")
+
+	for name, c := range map[string]struct{ got, want string }{
+		"none is deprecated":      {resolve("*"), newer},
+		"the newer is deprecated": {resolve("*", newer), older},
+		"both are":                {resolve("*", older, newer), newer},
+		"it is named exactly":     {resolve("20260901", newer), newer},
+	} {
+		if c.got != c.want || c.got == "" {
+			t.Errorf("%s: got %q, want %s", name, c.got, c.want)
+		}
+	}
+}
+
+func TestThePrintedPolicyAllowsAParameterThatAnotherAccountShares(t *testing.T) {
+	const parameter = "arn:aws:ssm:us-east-1:210987654321:parameter/images/node"
+	for _, name := range []string{"ssm:" + parameter, "ssm:" + parameter + ":stable"} {
+		w := newSimulatorWorld(t)
+		w.region.SetCatalog(awssim.Catalog{SharedParameters: map[string]string{parameter: w.ami}})
+
+		scope := permissions.Scope{Account: "123456789012", Clusters: []permissions.Cluster{{Name: cluster, Region: "us-east-1", Images: []string{name}}}}
+		policy, err := permissions.Apply(scope)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var text bytes.Buffer
+		if err := permissions.Write(&text, policy...); err != nil {
+			t.Fatal(err)
+		}
+		if err := w.region.EnforceIAM(text.Bytes()); err != nil {
+			t.Fatal(err)
+		}
+
+		state := w.observe(func(s *discovery.Scope) { s.Images = []string{name} })
+		if got := state.Bindings[topology.Ref{Kind: topology.KindImage, Name: name}]; got != w.ami {
+			t.Errorf("%s is bound to %q, want %s", name, got, w.ami)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -70,7 +71,7 @@ func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 
 	batches := slices.Collect(slices.Chunk(unread, awsapi.MaxTagARNs))
 	descriptions, err := fetchLists(ctx, batches, func(ctx context.Context, arns []string) ([]elbtypes.TagDescription, error) {
-		return describeBalancerTags(ctx, o.clients.ELB, arns...)
+		return describeRemainingTags(ctx, o.clients.ELB, arns)
 	})
 	if err != nil {
 		return err
@@ -109,6 +110,19 @@ func (o *discovery) isAttachedToNonWorkers(arn string) bool {
 	return slices.ContainsFunc(o.groups.found, func(group asgtypes.AutoScalingGroup) bool {
 		return slices.Contains(group.TargetGroupARNs, arn) && topology.RoleOf(groupTags(group.Tags)) != topology.Worker
 	})
+}
+
+// describeRemainingTags is [describeBalancerTags] without what has been deleted since it was listed, as happens with a Service. AWS
+// refuses a whole batch for one such ARN.
+func describeRemainingTags(ctx context.Context, api *elb.Client, arns []string) ([]elbtypes.TagDescription, error) {
+	descriptions, err := describeBalancerTags(ctx, api, arns...)
+	if !awscall.IsNotFound(err) {
+		return descriptions, err
+	}
+
+	return fetchLists(ctx, arns, awsapi.IgnoreNotFound(func(ctx context.Context, arn string) ([]elbtypes.TagDescription, error) {
+		return describeBalancerTags(ctx, api, arn)
+	}))
 }
 
 // describeBalancerTags reads the tags of up to [awsapi.MaxTagARNs] load balancers and target groups.

@@ -4,14 +4,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sim/awssim"
 )
 
 // The cloud controller creates a load balancer for each Service of type LoadBalancer, and gives it the cluster's tags.
@@ -80,6 +83,29 @@ func TestTagsOfManyTargetGroupsAreRead(t *testing.T) {
 	}
 	if groups := topology.Of[topology.TargetGroup](w.observe().Topology); len(groups) != 25 {
 		t.Errorf("got %d target groups, want 25", len(groups))
+	}
+}
+
+func TestATargetGroupThatIsDeletedDuringAnObservationHidesNoOther(t *testing.T) {
+	w := newSimulatorWorld(t)
+	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+	w.createTargetGroup(vpc, "tcp-1", baseTags("tcp-1"))
+	service := w.createTargetGroup(vpc, "k8s-shop-front-1", topology.Tags{"kubernetes.io/service-name": "shop/front"})
+
+	var deletion sync.Once
+	w.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
+		if c.Service == "elasticloadbalancing" && c.Operation == "DescribeTags" {
+			deletion.Do(func() {
+				if _, err := w.ELB.DeleteTargetGroup(t.Context(), &elb.DeleteTargetGroupInput{TargetGroupArn: &service}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		return awssim.Proceed
+	})
+
+	if groups := topology.Of[topology.TargetGroup](w.observe().Topology); len(groups) != 1 || groups[0].Name != "tcp-1" {
+		t.Errorf("target groups = %v, want tcp-1", groups)
 	}
 }
 

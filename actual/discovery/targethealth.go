@@ -64,7 +64,7 @@ func readTargetGroup(ctx context.Context, api elb.DescribeTargetHealthAPIClient,
 		id, state := aws.ToString(description.Target.Id), convertTargetState(*description.TargetHealth)
 		if address, err := netip.ParseAddr(id); err == nil && balancer.TargetsPods {
 			balancer.Addresses = append(balancer.Addresses, actual.AddressTarget{Address: address, State: state})
-		} else {
+		} else if other, isListed := balancer.Targets[id]; !isListed || rankTargetState(state) > rankTargetState(other) {
 			balancer.Targets[id] = state
 		}
 		balancer.Ports = append(balancer.Ports, int(aws.ToInt32(description.Target.Port)))
@@ -75,8 +75,19 @@ func readTargetGroup(ctx context.Context, api elb.DescribeTargetHealthAPIClient,
 	return nil
 }
 
+// rankTargetState orders the states of an instance that is registered with several ports, which AWS lists in no known order. The port
+// that serves most stands for the instance. Say its Service has got a new node port: the old one drains, and the instance still serves.
+func rankTargetState(state actual.TargetState) int {
+	return slices.Index([]actual.TargetState{
+		actual.TargetDraining, actual.TargetUnused, "unavailable", "initial", actual.TargetUnhealthy, actual.TargetHealthy,
+	}, state)
+}
+
 // convertTargetState resolves "unhealthy.draining", which AWS reports for a target that fails its checks and keeps its connections. It
 // can last 100 hours, and the target is still registered: if that counted as draining, a drain would wait, and never deregister it.
+//
+// AWS does not say whether the reason changes when such a target is deregistered. If it does not, each reconcile deregisters the target
+// again, which changes nothing, and then waits as for any that drains.
 func convertTargetState(health elbtypes.TargetHealth) actual.TargetState {
 	switch {
 	case health.State != elbtypes.TargetHealthStateEnumUnhealthyDraining:
@@ -91,8 +102,11 @@ func convertTargetState(health elbtypes.TargetHealth) actual.TargetState {
 // instance stays InService (docs.aws.amazon.com/elasticloadbalancing/latest/APIReference/API_InstanceState.html).
 const classicDraining = "Instance deregistration currently in progress."
 
+// classicUnused is the description of an instance in a zone that the load balancer lacks. It is OutOfService, however well it works.
+const classicUnused = "Instance is in the EC2 Availability Zone for which LoadBalancer is not configured to route traffic to."
+
 // ReadClassicHealth returns the state of each instance behind a Classic load balancer, by instance ID. The states are translated to
-// those of target groups.
+// those of target groups. A description can have several of AWS's messages.
 func ReadClassicHealth(ctx context.Context, api classicelb.DescribeInstanceHealthAPIClient, name string) (map[string]actual.TargetState, error) {
 	out, err := api.DescribeInstanceHealth(ctx, &classicelb.DescribeInstanceHealthInput{LoadBalancerName: &name})
 	if err != nil {
@@ -102,9 +116,11 @@ func ReadClassicHealth(ctx context.Context, api classicelb.DescribeInstanceHealt
 	byInstance := map[string]actual.TargetState{}
 	for _, instance := range out.InstanceStates {
 		state := actual.TargetUnhealthy
-		switch {
-		case aws.ToString(instance.Description) == classicDraining:
+		switch description := aws.ToString(instance.Description); {
+		case strings.Contains(description, classicDraining):
 			state = actual.TargetDraining
+		case strings.Contains(description, classicUnused):
+			state = actual.TargetUnused
 		case aws.ToString(instance.State) == "InService":
 			state = actual.TargetHealthy
 		}

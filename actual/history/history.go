@@ -26,7 +26,7 @@ type CallerReader interface {
 	GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error)
 }
 
-// A History queries the event history of one account and region. It is not safe for concurrent use.
+// A History queries the event history of one account. It is not safe for concurrent use.
 type History struct {
 	events cloudtrail.LookupEventsAPIClient
 	caller CallerReader
@@ -49,10 +49,10 @@ type Change struct {
 // maxEvents is the most events that one LookupEvents request can return.
 const maxEvents = 50
 
-// Changes returns the calls that modified a resource since the given time, newest first. id is the resource's ID, name or ARN.
-// Failed calls and calls by the caller's own role are omitted. It makes one CloudTrail request, plus one STS request the first
-// time.
-func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Change, error) {
+// Changes returns the calls that modified a resource since the given time, newest first. id is the resource's ID, name or ARN,
+// and region the one that records its events. Failed calls and calls by the caller's own role are omitted. It makes one CloudTrail
+// request, plus one STS request the first time.
+func (h *History) Changes(ctx context.Context, region, id string, since time.Time) ([]Change, error) {
 	if h.self == "" {
 		identity, err := h.caller.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
@@ -65,7 +65,7 @@ func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Ch
 		LookupAttributes: []trailtypes.LookupAttribute{{AttributeKey: trailtypes.LookupAttributeKeyResourceName, AttributeValue: &id}},
 		StartTime:        &since,
 		MaxResults:       aws.Int32(maxEvents),
-	})
+	}, func(o *cloudtrail.Options) { o.Region = region })
 	if err != nil {
 		return nil, fmt.Errorf("find who changed %s: %w", id, err)
 	}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"strings"
@@ -12,11 +13,14 @@ import (
 	trailtypes "github.com/aws/aws-sdk-go-v2/service/cloudtrail/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/permissions"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -30,10 +34,13 @@ type region struct {
 	url   string
 }
 
+// regionName is not the region that has the events of IAM.
+const regionName = "eu-west-1"
+
 func newRegion(t *testing.T) region {
 	t.Helper()
 	clock := awssim.NewManualClock(noon)
-	sim := awssim.New(awssim.Config{Clock: clock, Seed: 1})
+	sim := awssim.New(awssim.Config{Region: regionName, Clock: clock, Seed: 1})
 	t.Cleanup(sim.Close)
 	url, stop, err := sim.Listen("127.0.0.1:0")
 	if err != nil {
@@ -49,7 +56,7 @@ func (r region) clientsFor(t *testing.T, key string) awsapi.Clients {
 	t.Setenv("AWS_ENDPOINT_URL", r.url)
 	t.Setenv("AWS_ACCESS_KEY_ID", key)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", MaxBackoff: time.Millisecond, Guard: func(context.Context, string) error { return nil }, External: true})
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: regionName, MaxBackoff: time.Millisecond, Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +92,7 @@ func TestChangesListsSuccessfulWritesByOtherPrincipals(t *testing.T) {
 	}
 	trail := FromClients(self)
 	lookup := func(id string, since time.Time) []Change {
-		changes, err := trail.Changes(t.Context(), id, since)
+		changes, err := trail.Changes(t.Context(), regionName, id, since)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -111,17 +118,48 @@ func TestChangesListsSuccessfulWritesByOtherPrincipals(t *testing.T) {
 	}
 }
 
+func TestTheChangesOfAProfileAreFoundWithThePrintedPolicy(t *testing.T) {
+	const name = "nodes.ha.example.com"
+	r := newRegion(t)
+	r.SetPrincipal("AKIDALICE", "arn:aws:iam::123456789012:user/alice")
+	_, err := r.clientsFor(t, "AKIDALICE").IAM.CreateInstanceProfile(t.Context(), &iam.CreateInstanceProfileInput{InstanceProfileName: aws.String(name)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.clock.Advance(10 * time.Minute)
+
+	policy, err := permissions.Apply(permissions.Scope{Clusters: []permissions.Cluster{{Name: "ha.example.com", Region: regionName}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text bytes.Buffer
+	if err := permissions.Write(&text, policy...); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.EnforceIAM(text.Bytes()); err != nil {
+		t.Fatal(err)
+	}
+
+	// kops gives a group the name of its profile.
+	trail := FromClients(r.clientsFor(t, "AKIDSELF"))
+	for kind, want := range map[topology.Kind]int{topology.KindInstanceProfile: 1, topology.KindAutoScalingGroup: 0} {
+		if got, err := trail.Changes(t.Context(), kind.EventRegion(regionName), name, noon); len(got) != want || err != nil {
+			t.Errorf("the changes of the %s are %v (error: %v), want %d", kind, got, err, want)
+		}
+	}
+}
+
 func TestLookupIsReadOnlyAndReportsDenial(t *testing.T) {
 	r := newRegion(t)
 	clients := r.clientsFor(t, "AKIDTEST")
 	if awscall.IsMutating("LookupEvents") {
 		t.Error("IsMutating(LookupEvents) = true, want false")
 	}
-	if _, err := FromClients(clients).Changes(t.Context(), "vpc-1", noon); err != nil || r.MutatingCalls() > 0 {
+	if _, err := FromClients(clients).Changes(t.Context(), regionName, "vpc-1", noon); err != nil || r.MutatingCalls() > 0 {
 		t.Errorf("got %d mutating calls and error %v, want neither", r.MutatingCalls(), err)
 	}
 	r.SetIntercept(awssim.OnOperation("cloudtrail", "LookupEvents", awssim.Deny))
-	_, err := FromClients(clients).Changes(t.Context(), "vpc-1", noon)
+	_, err := FromClients(clients).Changes(t.Context(), regionName, "vpc-1", noon)
 	if err == nil {
 		t.Fatal("Changes succeeded although LookupEvents is denied, want an error")
 	}
@@ -163,7 +201,7 @@ func TestCallerNameIsShortenedAndSanitized(t *testing.T) {
 			{EventName: aws.String("DeleteRoute"), EventTime: &noon, ReadOnly: aws.String("false"), Username: aws.String("named by AWS"), CloudTrailEvent: aws.String(string(text))},
 		}
 		trail := &History{events: events, caller: events}
-		got, err := trail.Changes(t.Context(), "rtb-1", noon)
+		got, err := trail.Changes(t.Context(), regionName, "rtb-1", noon)
 		if d := cmp.Diff([]Change{{"DeleteRoute", c.want, noon}}, got); d != "" || err != nil {
 			t.Errorf("%s: %v\n%s", name, err, d)
 		}

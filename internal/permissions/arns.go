@@ -299,10 +299,21 @@ func (c Cluster) imageParameters() []string {
 	var named []string
 	for _, image := range c.Images {
 		if name, isParameter := strings.CutPrefix(image, "ssm:"); isParameter {
-			named = append(named, "parameter/"+strings.TrimPrefix(name, "/"))
+			named = append(named, parameterResource(name))
 		}
 	}
 	return patternAndUnmatched("parameter/aws/service/*", named...)
+}
+
+// parameterResource returns how a policy names a parameter. One that another account shares is given by its ARN. A path and an ARN may
+// both end in :VERSION or :LABEL, which is no part of the resource.
+func parameterResource(name string) string {
+	const arnFields = 6
+	fields := strings.Split(name, ":")
+	if fields[0] == "arn" && len(fields) >= arnFields {
+		return strings.Join(fields[:arnFields], ":")
+	}
+	return "parameter/" + strings.TrimPrefix(fields[0], "/")
 }
 
 // externalTargetGroups returns the target group ARNs in the instance groups' externalLoadBalancers.

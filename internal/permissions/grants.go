@@ -330,7 +330,7 @@ var applyGrants = []grant{
 			return Conditions{"StringLike": {"kms:ViaService": {"ec2.*"}}}
 		},
 	},
-	{sid: "AskWhoChangedSomething", actions: "cloudtrail:LookupEvents", conditions: requireClusterRegion},
+	{sid: "AskWhoChangedSomething", actions: "cloudtrail:LookupEvents", conditions: requireEventRegions},
 	// Elastic Load Balancing makes this call in the name of the role that creates a network load balancer.
 	{sid: "CheckSecurityGroups", actions: "ec2:GetSecurityGroupsForVpc", conditions: requireClusterRegion},
 	// For quorate doctor. A role that only plans writes nothing, and so leaves no old versions.
@@ -377,6 +377,20 @@ func requireBoundary(s Scope) Conditions {
 // for actions that do not support resource-level permissions.
 func requireClusterRegion(s Scope) Conditions {
 	regions := s.collectFromClusters(func(c Cluster) []string { return listOfNonEmpty(c.Region) })
+	if len(regions) > 0 {
+		return Conditions{"StringEquals": {"aws:RequestedRegion": regions}}
+	}
+	return nil
+}
+
+// requireEventRegions is [requireClusterRegion] with the region in which CloudTrail has the events of IAM.
+func requireEventRegions(s Scope) Conditions {
+	regions := s.collectFromClusters(func(c Cluster) []string {
+		if c.Region == "" {
+			return nil
+		}
+		return []string{c.Region, topology.KindIAMRole.EventRegion(c.Region)}
+	})
 	if len(regions) > 0 {
 		return Conditions{"StringEquals": {"aws:RequestedRegion": regions}}
 	}

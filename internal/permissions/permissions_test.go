@@ -86,6 +86,8 @@ func TestPolicyIsRestrictedToScope(t *testing.T) {
 		{"all their buckets", Scope{Clusters: []Cluster{externalStores}}, "FindState", "arn:aws:s3:::backups arn:aws:s3:::public arn:aws:s3:::state", "*"},
 		{"what a new load balancer reads", Scope{Clusters: []Cluster{cluster}}, "CheckSecurityGroups", "aws:RequestedRegion:[eu-west-1]", ""},
 		{"the versioning of the state store only", Scope{Clusters: []Cluster{externalStores}}, "CheckVersioning", "arn:aws:s3:::state ", "backups"},
+		{"the events of IAM in China", Scope{Clusters: []Cluster{{Name: "a", Region: "cn-northwest-1"}}}, "AskWhoChangedSomething", "[cn-north-1 cn-northwest-1]", "us-"},
+		{"a version of a parameter", Scope{Clusters: []Cluster{{Name: "a", Images: []string{"ssm:/ours/a:3"}}}}, "FindImages", "parameter/ours/a", "a:3"},
 		{"another part of AWS", Scope{Clusters: []Cluster{{Name: "a", Region: "cn-north-1"}}}, "Make", "arn:aws-cn:ec2:cn-north-1:*:*", "arn:aws:"},
 		{"two clusters", Scope{Clusters: []Cluster{cluster, {Name: "b"}}}, "Make", "[b ha.example.com]", ""},
 	} {

@@ -117,6 +117,11 @@ type OIDCProvider struct {
 	Ownership   Ownership `json:"ownership"`
 }
 
+// IsIAM reports whether resources of the kind belong to IAM, and so to no region.
+func (k Kind) IsIAM() bool {
+	return k == KindIAMRole || k == KindInstanceProfile || k == KindOIDCProvider
+}
+
 // OIDCProviderRef returns the reference for an issuer's provider. Its name is the issuer URL without the scheme, as in the
 // provider's ARN.
 func OIDCProviderRef(issuer string) Ref {

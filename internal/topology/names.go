@@ -107,3 +107,24 @@ func Partition(region string) string {
 	}
 	return "aws"
 }
+
+// iamRegions has the one region of each partition in which IAM runs.
+var iamRegions = map[string]string{
+	"aws":        "us-east-1",
+	"aws-us-gov": "us-gov-west-1",
+	"aws-cn":     "cn-north-1",
+	"aws-eusc":   "eusc-de-east-1",
+	"aws-iso":    "us-iso-east-1",
+	"aws-iso-b":  "us-isob-east-1",
+	"aws-iso-f":  "us-isof-south-1",
+	"aws-iso-e":  "eu-isoe-west-1",
+}
+
+// EventRegion returns the region in which CloudTrail records the changes to resources of the kind, for a cluster in the given one. Only
+// one region of a partition has those of IAM (CloudTrail User Guide, "Global service events").
+func (k Kind) EventRegion(region string) string {
+	if home, isKnown := iamRegions[Partition(region)]; isKnown && k.IsIAM() {
+		return home
+	}
+	return region
+}

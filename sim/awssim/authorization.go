@@ -105,6 +105,9 @@ func (w *world) serviceAccessRequests(service, operation string, in requestAttri
 	}
 	for _, t := range targets {
 		q := w.newAccessRequest(action, t)
+		if operation == "LookupEvents" {
+			q.context["aws:requestedregion"] = []string{w.region.currentCall.Region}
+		}
 		if operation == "ChangeResourceRecordSets" {
 			for _, name := range in.values["Name"] {
 				key := "route53:changeresourcerecordsetsnormalizedrecordnames"

@@ -6,6 +6,10 @@ import "github.com/quorate/quorate/internal/instancetype"
 type Catalog struct {
 	// Release is a date such as 20260901. SSM parameters and name wildcards resolve to the images of that date.
 	Release string `json:"imageRelease,omitempty"`
+	// EarlierReleases are the dates of older images that wildcards still match.
+	EarlierReleases []string `json:"earlierReleases,omitempty"`
+	// SharedParameters has the image IDs in the SSM parameters that other accounts share, by ARN.
+	SharedParameters map[string]string `json:"sharedParameters,omitempty"`
 	// Deregistered lists the IDs of images that no longer exist.
 	Deregistered []string `json:"deregistered,omitempty"`
 	// Deprecated lists the IDs of images that a search by name finds only with IncludeDeprecated. They still launch.

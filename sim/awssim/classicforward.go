@@ -32,7 +32,7 @@ func (w *world) eligibleClassicMembers(b *classicBalancer, zone string) []*class
 	var list []*classicMember
 	for _, m := range sortedRows(b.Members) {
 		instance := w.Instances[m.ID]
-		if m.Healthy && !m.Draining && instance != nil && instance.State == "running" && (instance.Zone == zone || b.Settings.CrossZone.Enabled) {
+		if m.Healthy && !m.Draining && w.isInZoneOfClassic(b, m) && instance != nil && instance.State == "running" && (instance.Zone == zone || b.Settings.CrossZone.Enabled) {
 			list = append(list, m)
 		}
 	}

@@ -115,7 +115,7 @@ func (w *world) describeClassicHealth(in classicInstancesInput) (describeClassic
 	var out describeClassicHealthOutput
 	for _, m := range sortedRows(b.Members) {
 		if len(in.Instances) == 0 || slices.Contains(in.Instances, classicInstance{m.ID}) {
-			out.States.Members = append(out.States.Members, m.xml())
+			out.States.Members = append(out.States.Members, m.xml(w.isInZoneOfClassic(b, m)))
 		}
 	}
 	for _, i := range in.Instances {
@@ -126,11 +126,21 @@ func (w *world) describeClassicHealth(in classicInstancesInput) (describeClassic
 	return out, nil
 }
 
+// isInZoneOfClassic reports whether the load balancer has a node in the zone of an instance. Cross-zone load balancing does not reach
+// other zones. One from [Region.AddClassicLoadBalancer] has no nodes, and stands for one in every zone.
+func (w *world) isInZoneOfClassic(b *classicBalancer, m *classicMember) bool {
+	instance, exists := w.Instances[m.ID]
+	return !exists || len(b.Nodes) == 0 || slices.ContainsFunc(b.Nodes, func(n loadBalancerNode) bool { return n.Zone == instance.Zone })
+}
+
 // xml returns the health of an instance in AWS's wording.
-func (m *classicMember) xml() classicStateXML {
+func (m *classicMember) xml(isInZone bool) classicStateXML {
 	switch {
 	case m.Draining:
 		return classicStateXML{m.ID, "InService", "N/A", "Instance deregistration currently in progress."}
+	case !isInZone:
+		const why = "Instance is in the EC2 Availability Zone for which LoadBalancer is not configured to route traffic to."
+		return classicStateXML{m.ID, "OutOfService", "ELB", why}
 	case m.Healthy:
 		return classicStateXML{m.ID, "InService", "N/A", "N/A"}
 	case !m.Known:

@@ -26,6 +26,8 @@ const (
 	trailPageSize  = 50
 	// maxTrailEvents is the number of most recent events that the simulator keeps.
 	maxTrailEvents = 5000
+	// iamRegion alone has the events of IAM (CloudTrail User Guide, "Global service events").
+	iamRegion = "us-east-1"
 )
 
 // trailEvent is the record of one call.
@@ -149,7 +151,8 @@ func (w *world) lookupEvents(in lookupEventsInput) (lookupEventsOutput, error) {
 	order := map[string]string{} // page keys by event ID, which sort the newest first
 	var found []trailEvent
 	for i, e := range slices.Backward(w.region.trail) {
-		if !e.At.Before(from) && !e.At.After(until) && slices.Contains(e.Resources, in.LookupAttributes[0].AttributeValue) {
+		isHere := w.regionOfEvent(e) == w.region.currentCall.Region
+		if isHere && !e.At.Before(from) && !e.At.After(until) && slices.Contains(e.Resources, in.LookupAttributes[0].AttributeValue) {
 			order[e.ID] = fmt.Sprintf("%020d", math.MaxInt-i)
 			found = append(found, e)
 		}
@@ -162,6 +165,13 @@ func (w *world) lookupEvents(in lookupEventsInput) (lookupEventsOutput, error) {
 	return out, err
 }
 
+func (w *world) regionOfEvent(e trailEvent) string {
+	if e.Service == "iam" {
+		return iamRegion
+	}
+	return w.region.cfg.Region
+}
+
 func timeFromUnixSeconds(seconds float64) time.Time { return time.UnixMilli(int64(seconds * 1000)) }
 
 func (w *world) eventJSON(e trailEvent) eventJSON {
@@ -172,7 +182,7 @@ func (w *world) eventJSON(e trailEvent) eventJSON {
 	source := e.Service + ".amazonaws.com"
 	record := map[string]any{
 		"eventVersion": "1.11", "eventID": e.ID, "requestID": e.RequestID, "eventType": "AwsApiCall", "eventName": e.Name, "eventSource": source,
-		"eventTime": e.At.UTC().Format(time.RFC3339), "awsRegion": w.region.cfg.Region, "recipientAccountId": w.account(), "readOnly": false, "managementEvent": true,
+		"eventTime": e.At.UTC().Format(time.RFC3339), "awsRegion": w.regionOfEvent(e), "recipientAccountId": w.account(), "readOnly": false, "managementEvent": true,
 		"userIdentity": map[string]any{"type": kind, "arn": e.Principal, "accountId": w.account(), "accessKeyId": e.KeyID},
 	}
 	if e.ErrorCode != "" {

@@ -15,6 +15,8 @@ type Call struct {
 	N int
 	// FinalRetry is set if the call repeats a failed one, and the client gives up if it fails too.
 	FinalRetry bool
+	// Region is the region for which the request is signed.
+	Region string
 	// KeyID is the access key that signed the request. It identifies the caller.
 	KeyID string
 	// Path is the path of the request's URL. In S3 it names the object.

@@ -244,11 +244,7 @@ func (w *world) resourcesOf(service, operation string, in requestAttributes) []i
 
 func (w *world) parameterResources(in requestAttributes) (list []iamResource) {
 	for _, name := range in.values["Name"] {
-		t := iamResource{arn: w.arn("ssm", "parameter/"+strings.TrimPrefix(name, "/"))}
-		if strings.HasPrefix(name, "/aws/") { // a public parameter, whose ARN has no account ID
-			t.arn = strings.Replace(t.arn, w.account(), "", 1)
-		}
-		list = append(list, t)
+		list = append(list, iamResource{arn: w.parameterARN(name)})
 	}
 	return list
 }

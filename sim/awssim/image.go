@@ -135,13 +135,13 @@ func (w *world) describeImages(in describeImagesInput) (describeImagesOutput, er
 		rows[id] = i
 	}
 	list, next, err := describe(w, rows, in.IDs, in.query, imageFilters, "InvalidAMIID.NotFound")
-	return describeImagesOutput{itemsOf(list, newImageXML), next}, err
+	return describeImagesOutput{itemsOf(list, w.imageXML), next}, err
 }
 
 // candidateImageNames returns the well-known names and those in the name filter. For a pattern that matches no well-known name,
-// it makes up one matching name with the current release date.
+// it makes up one matching name for each release.
 func (w *world) candidateImageNames(filters []filter) []string {
-	names := w.withCurrentRelease(wellKnownImages...)
+	names := w.withReleases(wellKnownImages...)
 	for _, f := range filters {
 		if f.Name != "name" {
 			continue
@@ -150,7 +150,7 @@ func (w *world) candidateImageNames(filters []filter) []string {
 			if !strings.ContainsAny(pattern, "*?") {
 				names = append(names, pattern)
 			} else if !slices.ContainsFunc(wellKnownImages, func(name string) bool { return matchesWildcard(pattern, name) }) {
-				names = append(names, w.withCurrentRelease(strings.NewReplacer("*", firstRelease, "?", "0").Replace(pattern))...)
+				names = append(names, w.withReleases(strings.NewReplacer("*", firstRelease, "?", "0").Replace(pattern))...)
 			}
 		}
 	}
@@ -160,14 +160,19 @@ func (w *world) candidateImageNames(filters []filter) []string {
 // firstRelease is the date in the names of the well-known images.
 const firstRelease = "20260801"
 
-// withCurrentRelease returns the names with the date of the newest release, or nil if the catalog is unpublished.
-func (w *world) withCurrentRelease(names ...string) (newest []string) {
-	for _, name := range names {
-		if !w.region.catalog.Unpublished {
-			newest = append(newest, strings.ReplaceAll(name, firstRelease, cmp.Or(w.region.catalog.Release, firstRelease)))
+// withReleases returns the names with the date of each release, the current one first, or nil if the catalog is unpublished.
+func (w *world) withReleases(names ...string) (released []string) {
+	catalog := w.region.catalog
+	if catalog.Unpublished {
+		return nil
+	}
+
+	for _, release := range append([]string{cmp.Or(catalog.Release, firstRelease)}, catalog.EarlierReleases...) {
+		for _, name := range names {
+			released = append(released, strings.ReplaceAll(name, firstRelease, release))
 		}
 	}
-	return newest
+	return released
 }
 
 func (w *world) publishedImage(name string) (image, bool) {
@@ -202,10 +207,16 @@ type imageXML struct {
 	Hypervisor     string             `xml:"hypervisor"`
 	ENASupport     bool               `xml:"enaSupport"`
 	Created        string             `xml:"creationDate"`
+	Deprecated     string             `xml:"deprecationTime,omitempty"`
 	BlockDevices   items[blockDevice] `xml:"blockDeviceMapping"`
 }
 
-func newImageXML(i image) imageXML {
+func (w *world) imageXML(i image) imageXML {
+	var deprecated string
+	if slices.Contains(w.region.catalog.Deprecated, i.ID) {
+		deprecated = w.now().UTC().Truncate(time.Minute).Format("2006-01-02T15:04:05.000Z")
+	}
+
 	size, deleteOnTermination := imageVolumeSize, true
 	return imageXML{
 		ID:             i.ID,
@@ -222,6 +233,7 @@ func newImageXML(i image) imageXML {
 		Hypervisor:     "xen",
 		ENASupport:     true,
 		Created:        creationDate(i.Name),
+		Deprecated:     deprecated,
 		BlockDevices: items[blockDevice]{[]blockDevice{{DeviceName: i.RootDevice,
 			EBS: &ebsBlockDevice{DeleteOnTermination: &deleteOnTermination, VolumeSize: &size, VolumeType: "gp3"}}}},
 	}

@@ -4,8 +4,8 @@ import (
 	"strings"
 )
 
-// parameterOperations are the simulated Systems Manager operations. They serve only the public parameters that hold the IDs of
-// the publishers' newest images.
+// parameterOperations are the simulated Systems Manager operations. They serve the public parameters that hold the IDs of
+// the publishers' newest images, and [Catalog.SharedParameters].
 var parameterOperations = map[string]operation{"GetParameter": reads((*world).getParameter)}
 
 var parameterProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.ssm"}
@@ -31,11 +31,16 @@ type parameterJSON struct {
 }
 
 func (w *world) getParameter(in getParameterInput) (getParameterOutput, error) {
+	arn := w.parameterARN(in.Name)
+	if id, isShared := w.region.catalog.SharedParameters[arn]; isShared {
+		return getParameterOutput{parameterJSON{ARN: arn, DataType: "aws:ec2:image", Name: arn, Type: "String", Value: id, Version: 1}}, nil
+	}
+
 	for _, p := range publicParameters {
 		if !strings.HasPrefix(in.Name, p.prefix) {
 			continue
 		}
-		for _, name := range w.withCurrentRelease(wellKnownImages...) {
+		for _, name := range w.withReleases(wellKnownImages...) {
 			i, _ := namedImage(name)
 			if strings.Contains(name, p.image) && i.Architecture == architectureOf(in.Name) {
 				w.region.rememberImage(i)
@@ -46,4 +51,18 @@ func (w *world) getParameter(in getParameterInput) (getParameterOutput, error) {
 		}
 	}
 	return getParameterOutput{}, refuse("ParameterNotFound", "Parameter %s not found.", in.Name)
+}
+
+// parameterARN returns the ARN of the parameter that a request names by its path or its ARN, which may end in :VERSION or :LABEL.
+func (w *world) parameterARN(name string) string {
+	if parts := strings.Split(name, ":"); parts[0] == "arn" && len(parts) >= 6 {
+		return strings.Join(parts[:6], ":")
+	}
+
+	path, _, _ := strings.Cut(name, ":")
+	arn := w.arn("ssm", "parameter/"+strings.TrimPrefix(path, "/"))
+	if strings.HasPrefix(path, "/aws/") { // a public parameter, whose ARN has no account ID
+		return strings.Replace(arn, w.account(), "", 1)
+	}
+	return arn
 }

@@ -13,6 +13,9 @@ var (
 	scalingGroupsQuota = quotaName{"autoscaling", "L-CDE20ADC"}
 )
 
+// p5SpotQuota exists only in a region that has a value for it.
+var p5SpotQuota = quotaName{"ec2", "L-C4BD4855"}
+
 // quota is a limit of the account. AWS raises most quotas on request.
 type quota struct {
 	label string
@@ -35,6 +38,8 @@ var defaultQuotas = map[quotaName]quota{
 	{"ec2", "L-DB2E81BA"}: {"Running On-Demand G and VT instances", 64},
 	{"ec2", "L-3819A6DF"}: {"All G and VT Spot Instance Requests", 64},
 	{"ec2", "L-417A185B"}: {"Running On-Demand P instances", 64},
+	{"ec2", "L-7212CCBC"}: {"All P4, P3 and P2 Spot Instance Requests", 0},
+	p5SpotQuota:           {"All P5 Spot Instance Requests", 0},
 	{"ec2", "L-7295265B"}: {"Running On-Demand X instances", 64},
 }
 
@@ -47,6 +52,12 @@ func (r *Region) SetQuotas(values map[string]float64) {
 }
 
 func (w *world) limit(name quotaName) int { return int(w.quotaOf(name).value) }
+
+func (w *world) hasQuota(name quotaName) bool {
+	_, exists := defaultQuotas[name]
+	_, isSet := w.region.quotas[name.code]
+	return exists && (isSet || name != p5SpotQuota)
+}
 
 func (w *world) quotaOf(name quotaName) quota {
 	q := defaultQuotas[name]
@@ -79,7 +90,7 @@ type quotaError struct{ ErrorCode, ErrorMessage string }
 // getServiceQuota returns the value from [Region.SetQuotas], or else AWS's default.
 func (w *world) getServiceQuota(in getQuotaInput) (getQuotaOutput, error) {
 	name := quotaName{in.ServiceCode, in.QuotaCode}
-	if _, exists := defaultQuotas[name]; !exists {
+	if !w.hasQuota(name) {
 		return getQuotaOutput{}, refuseStatus(400, "NoSuchResourceException", "The request failed because the specified quota doesn't exist.")
 	}
 	out := w.quotaOutput(name, w.quotaOf(name))
@@ -102,11 +113,10 @@ func (w *world) getServiceQuota(in getQuotaInput) (getQuotaOutput, error) {
 
 func (w *world) getDefaultQuota(in getQuotaInput) (getQuotaOutput, error) {
 	name := quotaName{in.ServiceCode, in.QuotaCode}
-	q, exists := defaultQuotas[name]
-	if !exists {
+	if !w.hasQuota(name) {
 		return getQuotaOutput{}, refuseStatus(400, "NoSuchResourceException", "The request failed because the specified quota doesn't exist.")
 	}
-	return w.quotaOutput(name, q), nil
+	return w.quotaOutput(name, defaultQuotas[name]), nil
 }
 
 func (w *world) quotaOutput(name quotaName, q quota) getQuotaOutput {

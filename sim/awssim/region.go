@@ -228,6 +228,7 @@ func (r *Region) serve(req *http.Request, body []byte) (response, error) {
 		Operation:  opName,
 		Mutating:   op.mutating,
 		FinalRetry: isFinalRetry(req),
+		Region:     signedRegion(req),
 		KeyID:      keyID(req),
 		Path:       req.URL.Path,
 		Body:       body,
@@ -318,7 +319,8 @@ func (r *Region) signedService(req *http.Request) (string, error) {
 		return "", refuseStatus(http.StatusForbidden, "MissingAuthenticationToken", "Request is missing Authentication Token")
 	}
 	region, name := m[2], m[3]
-	if svc := services[name]; !svc.global && region != r.cfg.Region {
+	asksForIAMEvents := name == "cloudtrail" && region == iamRegion
+	if svc := services[name]; !svc.global && !asksForIAMEvents && region != r.cfg.Region {
 		return name, refuseStatus(http.StatusForbidden, "SignatureDoesNotMatch",
 			"Credential should be scoped to a valid region, not '%s'; this is %s.", region, r.cfg.Region)
 	}

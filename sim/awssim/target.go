@@ -234,6 +234,8 @@ func (w *world) targetHealthXML(g *targetGroup, t *target) targetHealthXML {
 func (w *world) targetCondition(g *targetGroup, t *target) targetConditionXML {
 	_, zone, running := w.locateTarget(g, t)
 	switch {
+	case t.State == targetDraining && w.region.traits.KeepsFailedReason:
+		return targetConditionXML{"unhealthy.draining", "Target.FailedHealthChecks", "Health checks failed"}
 	case t.State == targetDraining:
 		return targetConditionXML{"draining", "Target.DeregistrationInProgress", "Target deregistration is in progress"}
 	case len(w.loadBalancersOf(g.ARN)) == 0:

@@ -27,6 +27,8 @@ type Traits struct {
 	EncryptsVolumes bool
 	// DefaultEBSKey is the ID of the account's own KMS key for volumes that name none. Without it, they get the AWS managed key.
 	DefaultEBSKey string
+	// ForeignKeysLackGrant leaves the KMS keys of other accounts without a grant for Auto Scaling.
+	ForeignKeysLackGrant bool
 	// DiscardsFailedVolumes makes a new volume whose key cannot be used disappear. Otherwise it stays, in the state error.
 	DiscardsFailedVolumes bool
 	// AES256Buckets have a policy that denies each write which does not ask for that server-side encryption.
@@ -39,6 +41,10 @@ type Traits struct {
 	// UnmatchedActions are those for which IAM's policy simulator takes no ARN, so that no statement matches. make e2e-aws finds out
 	// whether AWS has one.
 	UnmatchedActions []string
+
+	// KeepsFailedReason makes a deregistered target look like one that fails its checks and keeps its connections. AWS does not say
+	// which reason such a target has.
+	KeepsFailedReason bool
 
 	// It is unknown whether Auto Scaling has the remaining traits. make e2e-aws finds out.
 

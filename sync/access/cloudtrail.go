@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual/history"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 )
 
@@ -17,8 +18,8 @@ func (a *Accounts) Events(ctx context.Context, cluster desired.Cluster) (drift.E
 	}
 
 	past := history.FromClients(opened.reader)
-	return func(ctx context.Context, id string, since time.Time) ([]drift.Event, error) {
-		changes, err := past.Changes(ctx, id, since)
+	return func(ctx context.Context, kind topology.Kind, id string, since time.Time) ([]drift.Event, error) {
+		changes, err := past.Changes(ctx, kind.EventRegion(cluster.Region), id, since)
 		if err != nil {
 			return nil, err
 		}

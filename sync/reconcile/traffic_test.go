@@ -135,6 +135,24 @@ func TestATargetGroupMovesOnlyOnceItsNewGroupServes(t *testing.T) {
 	})
 }
 
+func TestARolloutEndsIfDeregisteredTargetsOnlyLookUnhealthy(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newIngress(t, fullGroup)
+		n.commitManifest(controlPlaneOnly+n.withIngress("nodes"), "list the target group")
+		n.serveUntil("it is applied", n.isConverged)
+
+		n.sim.region.SetTraits(awssim.Traits{KeepsFailedReason: true})
+		n.commitManifest(strings.ReplaceAll(n.manifest, "t3.medium", "m5.large"), "replace all nodes")
+		n.serveUntil("they are replaced", n.isConverged)
+
+		n.sim.checkLostZones(t, rolledZones...)
+		if n.fewest < 3 {
+			t.Errorf("the target group had only %d healthy targets, want 3", n.fewest)
+		}
+	})
+}
+
 func TestARenameEmptiesATargetGroupOnlyWithAConfirmation(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

@@ -25,8 +25,9 @@ func (e Event) String() string {
 	return fmt.Sprintf("by %s with %s at %s", e.By, e.Call, e.At.UTC().Format(time.RFC3339))
 }
 
-// Events returns the calls by other actors that changed the resource with the given ID since a time, newest first.
-type Events func(ctx context.Context, id string, since time.Time) ([]Event, error)
+// Events returns the calls by other actors that changed the resource with the given ID since a time, newest first. kind is
+// that of the drifted resource, whose parent may have the ID.
+type Events func(ctx context.Context, kind topology.Kind, id string, since time.Time) ([]Event, error)
 
 const (
 	// maxLookups limits the CloudTrail requests per drift check. CloudTrail allows two per second for the whole account.
@@ -71,29 +72,29 @@ func (t *Tracker) attributeFindings(ctx context.Context, in Input, history Histo
 	now := in.Now
 	history.Traces = history.updatedTraces(findings, in.Plan, in.IDs)
 
-	events, err := t.fetchEvents(ctx, history.Traces, now)
-	if err != nil {
+	regional, global := t.fetchEvents(ctx, history.Traces, now)
+	if err := cmp.Or(regional.err, global.err); err != nil {
 		if history.LookupError == "" {
 			t.Log.Info("cannot attribute drift", "cluster", cluster, "error", err)
 		}
 		history.LookupError = err.Error()
-	} else if len(events) > 0 {
+	} else if len(regional.events)+len(global.events) > 0 {
 		history.LookupError = ""
 	}
 
-	wasQueried := func(id string) bool {
-		_, ok := events[id]
-		return ok
-	}
 	for finding, trace := range history.Traces {
-		wasAttempted := err != nil || slices.ContainsFunc(trace.IDs, wasQueried)
+		asked := regional
+		if kindOfKey(finding).IsIAM() {
+			asked = global
+		}
+		wasAttempted := asked.err != nil || slices.ContainsFunc(trace.IDs, asked.has)
 		if !trace.isDue(now) || !wasAttempted {
 			continue
 		}
 
 		trace.Lookups++
 		trace.Last = now
-		trace.Event = trace.findCause(events)
+		trace.Event = trace.findCause(asked.events)
 		if trace.Event != nil {
 			t.Log.Warn("found the cause of drift",
 				"cluster", cluster,
@@ -112,32 +113,57 @@ func (t *Tracker) attributeFindings(ctx context.Context, in Input, history Histo
 	return history
 }
 
-// fetchEvents reads the events for all traces that are due, by resource ID. It stops at the first error, because later requests
-// would probably fail too, and returns the events that it has read until then.
-func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now time.Time) (map[string][]Event, error) {
+// lookups are the answers of CloudTrail in one region, by resource ID, up to its first error.
+type lookups struct {
+	events map[string][]Event
+	err    error
+}
+
+func (l lookups) has(id string) bool {
+	_, found := l.events[id]
+	return found
+}
+
+// kindOfKey returns the kind of the resource in a [Finding.key].
+func kindOfKey(key string) topology.Kind {
+	kind, _, _ := strings.Cut(key, "/")
+	return topology.Kind(kind)
+}
+
+// fetchEvents reads the events for all traces that are due. Those of IAM are kept apart, because they come from another region, and a
+// role may have the name of a group. It stops asking a region at its first error, because later requests would probably fail too.
+func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now time.Time) (regional, global lookups) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 
-	events := map[string][]Event{}
+	regional.events = map[string][]Event{}
+	global.events = map[string][]Event{}
 	for _, finding := range slices.Sorted(maps.Keys(traces)) {
 		trace := traces[finding]
 		if !trace.isDue(now) {
 			continue
 		}
 
+		kind := kindOfKey(finding)
+		asked := &regional
+		if kind.IsIAM() {
+			asked = &global
+		}
+
 		for _, id := range trace.IDs {
-			if _, fetched := events[id]; fetched || len(events) >= maxLookups {
+			if asked.err != nil || asked.has(id) || len(regional.events)+len(global.events) >= maxLookups {
 				continue
 			}
 
-			found, err := t.Events(ctx, id, trace.Since.Add(-lookback))
+			found, err := t.Events(ctx, kind, id, trace.Since.Add(-lookback))
 			if err != nil {
-				return events, err
+				asked.err = err
+				break
 			}
-			events[id] = found
+			asked.events[id] = found
 		}
 	}
-	return events, nil
+	return regional, global
 }
 
 // updatedTraces returns a trace for each current finding, plus the older traces that are still open.

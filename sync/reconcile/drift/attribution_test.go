@@ -30,7 +30,7 @@ type attributionFixture struct {
 func newAttributionFixture(t *testing.T) *attributionFixture {
 	t.Helper()
 	f := &attributionFixture{T: t, cluster: exampleCluster(t), events: map[string][]Event{}}
-	f.tracker = &Tracker{Role: Service, Store: File(filepath.Join(t.TempDir(), "drift.json")), Log: slog.New(slog.NewTextHandler(&f.log, nil)), Events: func(_ context.Context, id string, _ time.Time) ([]Event, error) {
+	f.tracker = &Tracker{Role: Service, Store: File(filepath.Join(t.TempDir(), "drift.json")), Log: slog.New(slog.NewTextHandler(&f.log, nil)), Events: func(_ context.Context, _ topology.Kind, id string, _ time.Time) ([]Event, error) {
 		f.queriedIDs = append(f.queriedIDs, id)
 		return f.events[id], f.err
 	}}
@@ -167,6 +167,36 @@ func TestLookupIDsIncludeTheParentResource(t *testing.T) {
 	} {
 		if d := cmp.Diff(c.want, lookupIDs(c.change.Ref, planOf(c.change), c.bound)); d != "" {
 			t.Errorf("%s: lookup IDs (-want +got):\n%s", name, d)
+		}
+	}
+}
+
+// A policy or an organization may deny the region that has the events of IAM.
+func TestTheEventsOfIAMAreKeptApartFromThoseOfTheRegion(t *testing.T) {
+	const name = "nodes.ha.example.com"
+	role := Finding{Ref: topology.Ref{Kind: topology.KindIAMRole, Name: name}, Path: "policy", Occurrence: Occurrence{Since: noon}}
+	group := Finding{Ref: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: name}, Path: "max", Occurrence: Occurrence{Since: noon}}
+	subnet := Finding{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "a"}, Path: "publicIP", Occurrence: Occurrence{Since: noon}}
+
+	for wantForRole, denial := range map[string]error{"iam-role": nil, "": errors.New("AccessDenied")} {
+		f := newAttributionFixture(t)
+		f.tracker.Events = func(_ context.Context, kind topology.Kind, _ string, _ time.Time) ([]Event, error) {
+			if kind.IsIAM() && denial != nil {
+				return nil, denial
+			}
+			return []Event{eventAt(-1, "Update", string(kind))}, nil
+		}
+
+		findings := []Finding{role, group, subnet}
+		f.tracker.attributeFindings(t.Context(), Input{Now: noon, IDs: topology.Bindings{subnet.Ref: "subnet-1"}}, History{}, findings)
+		for i, want := range []string{wantForRole, "autoscaling-group", "subnet"} {
+			var got string
+			if event := findings[i].Event; event != nil {
+				got = event.By
+			}
+			if got != want {
+				t.Errorf("with the error %v, %s was changed by %q, want %q", denial, findings[i].Ref, got, want)
+			}
 		}
 	}
 }

@@ -339,7 +339,7 @@ func TestDriftClassesMatchRiskClasses(t *testing.T) {
 }
 
 func newTracker(dir string) *Tracker {
-	noEvents := func(context.Context, string, time.Time) ([]Event, error) { return nil, nil }
+	noEvents := func(context.Context, topology.Kind, string, time.Time) ([]Event, error) { return nil, nil }
 	return &Tracker{Role: Service, Store: File(filepath.Join(dir, "drift.json")), Log: slog.New(slog.DiscardHandler), Events: noEvents}
 }
 

@@ -16,7 +16,7 @@ func featureMutants() []mutant {
 	const drift = "drift-follows-its-policy"
 	return []mutant{
 		after("drift", drift, "sync/source.go", "TracksDrift() bool {", "return false"),
-		after("attribution", drift, "sync/access/cloudtrail.go", "changes, err := past.Changes(ctx, id, since)", "changes = nil"),
+		after("attribution", drift, "sync/access/cloudtrail.go", "kind.EventRegion(cluster.Region), id, since)", "changes = nil"),
 		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))"),
 		after("rules", "rules-order-and-limit-changes", "sync/source.go", "req promotion.Request) rules.Verdict {", "req.NeededSlot = rules.NoSlot"),
 		after("signatures", "only-signed-commits-are-applied", "sync/checkout.go", "(fingerprint string, err error) {", `return "", nil`),
