@@ -89,6 +89,42 @@ func TestTheDefaultKeyOfTheAccountIsChecked(t *testing.T) {
 	}
 }
 
+func TestAKeyOfAnotherAccountNeedsAGrant(t *testing.T) {
+	const (
+		key  = "arn:aws:kms:us-east-1:210987654321:key/1"
+		role = "arn:aws:iam::123456789012:role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling"
+	)
+	volume := volumeWith(key)
+	volume.Tags = topology.BaseTags("ha.example.com", volume.Name)
+
+	for name, c := range map[string]struct {
+		user       topology.Resource
+		lacksGrant bool
+		without    string
+		problems   []string
+	}{
+		"Auto Scaling has one":    {user: templateWith(key)},
+		"it has none":             {user: templateWith(key), lacksGrant: true, problems: []string{"--key-id " + key + " --grantee-principal " + role}},
+		"IAM admits the role":     {user: volume},
+		"neither IAM nor a grant": {user: volume, without: generateDataKey, problems: []string{generateDataKey}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := inputCreating(t, actual.Facts{}, c.user)
+			region, clients := startRegion(t)
+			region.SetTraits(awssim.Traits{ForeignKeysLackGrant: c.lacksGrant})
+			enforceGeneratedPolicy(t, region, permissions.Cluster{Name: "ha.example.com", Region: in.Region, Topology: in.Want}, c.without)
+
+			found, err := CheckKeys(t.Context(), clients, in)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := reasons(found); !slices.EqualFunc(got, c.problems, strings.Contains) || len(found.Warnings) > 0 {
+				t.Errorf("problems = %q and warnings = %q, want only the problems %q", got, found.Warnings, c.problems)
+			}
+		})
+	}
+}
+
 func TestOnlyADenialThatAPolicyCausesBlocks(t *testing.T) {
 	const (
 		addTags = "elasticloadbalancing:AddTags"

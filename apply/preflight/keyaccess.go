@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	kmstypes "github.com/aws/aws-sdk-go-v2/service/kms/types"
 
@@ -47,7 +48,7 @@ func checkOwnKeyAccess(
 		return err
 	}
 
-	mayAdmit, err := mayKeyAdmit(ctx, clients.KMS, key, callerARN)
+	mayAdmit, err := mayKeyAdmit(ctx, clients.KMS, metadata, callerARN)
 	if err != nil {
 		return fmt.Errorf("IAM does not let this role use KMS key %s; check whether the key does: %w", key, err)
 	}
@@ -62,12 +63,12 @@ func checkOwnKeyAccess(
 }
 
 // mayKeyAdmit reports whether the policy of a key, or a grant, may let a principal use it without any permission in IAM.
-func mayKeyAdmit(ctx context.Context, api *kms.Client, key, principalARN string) (bool, error) {
-	policy, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: &key})
+func mayKeyAdmit(ctx context.Context, api *kms.Client, metadata *kmstypes.KeyMetadata, principalARN string) (bool, error) {
+	principal, err := arn.Parse(principalARN)
 	if err != nil {
 		return false, err
 	}
-	principals, err := allowedPrincipals(aws.ToString(policy.Policy), generateDataKey)
+	principals, err := listAdmittedByPolicy(ctx, api, metadata, principal.AccountID, generateDataKey)
 	if err != nil {
 		return false, err
 	}
@@ -80,7 +81,7 @@ func mayKeyAdmit(ctx context.Context, api *kms.Client, key, principalARN string)
 		return true, nil
 	}
 
-	pages := kms.NewListGrantsPaginator(api, &kms.ListGrantsInput{KeyId: &key, GranteePrincipal: &principalARN})
+	pages := kms.NewListGrantsPaginator(api, &kms.ListGrantsInput{KeyId: metadata.Arn, GranteePrincipal: &principalARN})
 	grants, err := awsapi.CollectPages(ctx, pages, func(p *kms.ListGrantsOutput) []kmstypes.GrantListEntry { return p.Grants })
 	return len(grants) > 0, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	kmstypes "github.com/aws/aws-sdk-go-v2/service/kms/types"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
@@ -126,7 +127,7 @@ func checkKey(ctx context.Context, clients awsapi.Clients, in Input, key string,
 
 	var templateErr, volumeErr error
 	if !use.template.IsZero() {
-		templateErr = checkAutoScalingKeyAccess(ctx, clients.KMS, use.template, out.KeyMetadata, findings)
+		templateErr = checkAutoScalingKeyAccess(ctx, clients, use.template, out.KeyMetadata, findings)
 	}
 	if !use.volume.IsZero() && !in.ReadOnly {
 		volumeErr = checkOwnKeyAccess(ctx, clients, in, use.volume, out.KeyMetadata, findings)
@@ -153,18 +154,24 @@ const autoScalingRole = "AWSServiceRoleForAutoScaling"
 // instance terminates during launch with "Client.InternalError" or "Client.InvalidKMSKey.InvalidState".
 func checkAutoScalingKeyAccess(
 	ctx context.Context,
-	api *kms.Client,
+	clients awsapi.Clients,
 	template topology.Ref,
 	metadata *kmstypes.KeyMetadata,
 	findings *Findings,
 ) error {
-	key := aws.ToString(metadata.KeyId)
-	policy, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: metadata.KeyId})
+	caller, err := clients.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	if err != nil {
-		return fmt.Errorf("read the policy of KMS key %s: %w", key, err)
+		return fmt.Errorf("identify the caller: %w", err)
+	}
+	account := aws.ToString(caller.Account)
+
+	// KMS finds a key of another account only by its ARN.
+	key := aws.ToString(metadata.KeyId)
+	if aws.ToString(metadata.AWSAccountId) != account {
+		key = aws.ToString(metadata.Arn)
 	}
 
-	principals, err := allowedPrincipals(aws.ToString(policy.Policy), "kms:CreateGrant")
+	principals, err := listAdmittedByPolicy(ctx, clients.KMS, metadata, account, "kms:CreateGrant")
 	if err != nil {
 		return fmt.Errorf("read the policy of KMS key %s: %w", key, err)
 	}
@@ -173,9 +180,8 @@ func checkAutoScalingKeyAccess(
 	}
 
 	partition, _, _ := strings.Cut(aws.ToString(metadata.Arn), ":kms:")
-	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s",
-		partition, aws.ToString(metadata.AWSAccountId), autoScalingRole)
-	pages := kms.NewListGrantsPaginator(api, &kms.ListGrantsInput{KeyId: metadata.KeyId, GranteePrincipal: &role})
+	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s", partition, account, autoScalingRole)
+	pages := kms.NewListGrantsPaginator(clients.KMS, &kms.ListGrantsInput{KeyId: &key, GranteePrincipal: &role})
 	grants, err := awsapi.CollectPages(ctx, pages, func(p *kms.ListGrantsOutput) []kmstypes.GrantListEntry { return p.Grants })
 	if err != nil {
 		return fmt.Errorf("list the grants of KMS key %s: %w", key, err)
@@ -185,6 +191,20 @@ func checkAutoScalingKeyAccess(
 		findings.addProblem(template, condition.Of(condition.KeyNotGranted, "key", key, "role", role))
 	}
 	return nil
+}
+
+// listAdmittedByPolicy returns the principals to which a key's policy allows an action. For a key of another account it returns none:
+// KMS does not show that policy, and it admits only those whom IAM admits too.
+func listAdmittedByPolicy(ctx context.Context, api *kms.Client, metadata *kmstypes.KeyMetadata, account, action string) ([]string, error) {
+	if aws.ToString(metadata.AWSAccountId) != account {
+		return nil, nil
+	}
+
+	policy, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: metadata.KeyId})
+	if err != nil {
+		return nil, err
+	}
+	return allowedPrincipals(aws.ToString(policy.Policy), action)
 }
 
 // mayBeAutoScalingRole reports whether a principal in a key policy is, or could be, the Auto Scaling role. KMS shows some roles

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	kmstypes "github.com/aws/aws-sdk-go-v2/service/kms/types"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/topology"
@@ -38,6 +39,10 @@ func (f fakeKMS) ListGrants(_ context.Context, in *kms.ListGrantsInput, _ ...fun
 		out.Grants = []kmstypes.GrantListEntry{{GranteePrincipal: &grantee}}
 	}
 	return out, nil
+}
+
+func (fakeKMS) GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error) {
+	return &sts.GetCallerIdentityOutput{Account: aws.String("123456789012")}, nil
 }
 
 //nolint:revive // the name is the SDK's

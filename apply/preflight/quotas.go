@@ -22,7 +22,11 @@ import (
 )
 
 // A quota is a regional limit of the account, identified by its Service Quotas codes. what describes it in messages.
-type quota struct{ service, code, what string }
+type quota struct {
+	service, code, what string
+	// sharedCode is the quota that applies in an account that lacks this one, or "".
+	sharedCode string
+}
 
 // The networking quotas (Amazon VPC User Guide, "Amazon VPC quotas"; Elastic Load Balancing, "Quotas for your Network Load
 // Balancers"). The codes come from `aws service-quotas list-service-quotas`.
@@ -58,9 +62,10 @@ func checkQuotas(ctx context.Context, clients awsapi.Clients, in Input, findings
 
 func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, region string, findings *Findings) error {
 	var limit, used int
+	var code string
 	err := awsapi.RunConcurrently(
 		func() (err error) {
-			limit, err = getQuotaLimit(ctx, api, d.quota)
+			limit, code, err = findQuotaLimit(ctx, api, d.quota)
 			return err
 		},
 		func() (err error) {
@@ -79,11 +84,21 @@ func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, regio
 			"region", region,
 			"used", used,
 			"more", d.additional,
-			"quota", d.code,
+			"quota", code,
 			"service", d.service,
 		))
 	}
 	return nil
+}
+
+// findQuotaLimit is [getQuotaLimit] for a quota that the account may lack. It also returns the code of the one that it has read.
+func findQuotaLimit(ctx context.Context, api *servicequotas.Client, q quota) (limit int, code string, err error) {
+	limit, err = getQuotaLimit(ctx, api, q)
+	if _, isMissing := errors.AsType[*quotatypes.NoSuchResourceException](err); isMissing && q.sharedCode != "" {
+		q.code = q.sharedCode
+		limit, err = getQuotaLimit(ctx, api, q)
+	}
+	return limit, q.code, err
 }
 
 // getQuotaLimit returns the account's value for a quota, or the AWS default if it was never changed.
@@ -163,6 +178,7 @@ func countElasticIPs(ctx context.Context, api *ec2.Client) (int, error) {
 type instanceClass struct {
 	families               string // separated by spaces, as messages show them
 	onDemandCode, spotCode string
+	sharedSpotCode         string // see [quota]
 }
 
 // instanceClasses identifies each family by the letters before the generation number, such as "m" for m5.large.
@@ -171,8 +187,14 @@ var instanceClasses = []instanceClass{
 	{families: "f", onDemandCode: "L-74FC7D96", spotCode: "L-88CF9481"},
 	{families: "g gr vt", onDemandCode: "L-DB2E81BA", spotCode: "L-3819A6DF"},
 	{families: "inf", onDemandCode: "L-1945791B", spotCode: "L-B5D1601B"},
-	{families: "p", onDemandCode: "L-417A185B", spotCode: "L-7212CCBC"},
+	{families: "p", onDemandCode: "L-417A185B"},
 	{families: "x", onDemandCode: "L-7295265B", spotCode: "L-E3A00192"},
+}
+
+// spotClassesOfP replace the family P for spot instances, whose quotas go by generation. AWS names none for later generations.
+var spotClassesOfP = []instanceClass{
+	{families: "p2 p3 p4", spotCode: "L-7212CCBC"},
+	{families: "p5", spotCode: "L-C4BD4855", sharedSpotCode: "L-7212CCBC"},
 }
 
 // A vcpuPool is the instances that count against one vCPU quota: either the on-demand or the spot instances of a class.
@@ -183,7 +205,7 @@ type vcpuPool struct {
 
 func (pool vcpuPool) quota() quota {
 	if pool.isSpot {
-		return quota{service: "ec2", code: pool.spotCode, what: "vCPUs of spot instances of the families " + pool.families}
+		return quota{service: "ec2", code: pool.spotCode, sharedCode: pool.sharedSpotCode, what: "vCPUs of spot instances of the families " + pool.families}
 	}
 	return quota{service: "ec2", code: pool.onDemandCode, what: "vCPUs of on-demand instances of the families " + pool.families}
 }
@@ -203,8 +225,15 @@ func findVCPUUsage(name string, isSpot bool) (usage vcpuUsage, ok bool) {
 		return vcpuUsage{}, false
 	}
 
-	for _, class := range instanceClasses {
-		if slices.Contains(strings.Fields(class.families), name[:familyEnd]) {
+	classes := instanceClasses
+	family := name[:familyEnd]
+	if isSpot && family == "p" {
+		classes = spotClassesOfP
+		family = name[:familyEnd+1]
+	}
+
+	for _, class := range classes {
+		if slices.Contains(strings.Fields(class.families), family) {
 			pool := vcpuPool{instanceClass: class, isSpot: isSpot}
 			return vcpuUsage{pool: pool, vcpus: instanceType.VCPUs}, true
 		}
@@ -287,6 +316,7 @@ func smallestVCPUUsage(types []string, isSpot bool) (smallest vcpuUsage, found b
 }
 
 // countVCPUs counts the vCPUs of all pending and running instances in the region by pool, including those of other clusters.
+// AWS also counts unused Capacity Reservations, so less may be free.
 func countVCPUs(ctx context.Context, api *ec2.Client) (map[vcpuPool]int, error) {
 	instances, err := awsapi.Instances(ctx, api, &ec2.DescribeInstancesInput{
 		MaxResults: aws.Int32(1000),
@@ -298,6 +328,10 @@ func countVCPUs(ctx context.Context, api *ec2.Client) (map[vcpuPool]int, error) 
 
 	used := map[vcpuPool]int{}
 	for _, instance := range instances {
+		if instance.InstanceLifecycle == ec2types.InstanceLifecycleTypeCapacityBlock {
+			continue // Capacity Blocks have quotas of their own (Amazon EC2 User Guide, "Capacity Blocks for ML")
+		}
+
 		isSpot := instance.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot
 		if usage, ok := findVCPUUsage(string(instance.InstanceType), isSpot); ok {
 			used[usage.pool] += usage.vcpus

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sync"
 
@@ -28,7 +29,7 @@ func measureSurgeRoom(ctx context.Context, clients awsapi.Clients, in Input, fin
 			return count, nil
 		}
 
-		limit, err := getQuotaLimit(ctx, clients.Quotas, pool.quota())
+		limit, _, err := findQuotaLimit(ctx, clients.Quotas, pool.quota())
 		if err != nil {
 			return 0, err
 		}
@@ -40,6 +41,20 @@ func measureSurgeRoom(ctx context.Context, clients awsapi.Clients, in Input, fin
 		return free[pool], nil
 	}
 
+	blocks := map[topology.Ref]int{}
+	countBlocks := func(subnet topology.Ref) (int, error) {
+		if count, isKnown := blocks[subnet]; isKnown {
+			return count, nil
+		}
+
+		count, err := countFreePrefixes(ctx, clients.EC2, in, subnet)
+		if err != nil {
+			return 0, err
+		}
+		blocks[subnet] = count
+		return count, nil
+	}
+
 	// The instances that the plan adds for good come first.
 	added := 0
 	for _, up := range findScaleUps(in) {
@@ -49,25 +64,24 @@ func measureSurgeRoom(ctx context.Context, clients awsapi.Clients, in Input, fin
 	rooms := map[topology.Ref]int{}
 	for _, ref := range in.SlowStarts {
 		group, _ := topology.Find[topology.AutoScalingGroup](in.Want, ref)
-		fitting := countFittingInSubnets(in, group)
-		for _, usage := range listVCPUUsages(in, group) {
-			vcpus, err := countFree(usage.pool)
-			if err != nil {
-				findings.addWarning("%s is replaced one instance at a time, because its quota is unknown: %s", group.Name, awscall.Explain(err))
-				fitting = 0
-				break
-			}
-			fitting = min(fitting, vcpus/usage.vcpus)
+		inQuotas, err := countFittingInQuotas(in, group, countFree)
+		if err != nil {
+			findings.addWarning("%s is replaced one instance at a time, because its quota is unknown: %s", group.Name, awscall.Explain(err))
+		}
+		inSubnets, err := countFittingInSubnets(in, group, countBlocks)
+		if err != nil {
+			findings.addWarning("%s is replaced one instance at a time, because its free prefixes are unknown: %s", group.Name, awscall.Explain(err))
 		}
 
+		fitting := min(inQuotas, inSubnets)
 		sharers := max(1, min(in.ParallelGroups, len(in.SlowStarts)))
 		rooms[ref] = max(0, fitting-added) / surgeShare / sharers
 	}
 	return rooms
 }
 
-// listVCPUUsages returns what a new instance of a group may count against the quotas, for each type and each market that AWS may choose.
-func listVCPUUsages(in Input, group topology.AutoScalingGroup) (usages []vcpuUsage) {
+// countFittingInQuotas returns how many instances of a group the free vCPUs are enough for, whichever type and market AWS chooses.
+func countFittingInQuotas(in Input, group topology.AutoScalingGroup, countFree func(vcpuPool) (int, error)) (int, error) {
 	template, _ := topology.Find[topology.LaunchTemplate](in.Want, group.LaunchTemplate)
 	members := topology.ActiveInstances(group.Ref(), in.Have.Instances)
 
@@ -79,37 +93,71 @@ func listVCPUUsages(in Input, group topology.AutoScalingGroup) (usages []vcpuUsa
 		}
 	}
 
+	fitting := math.MaxInt32
 	for _, share := range splitOnDemandAndSpot(scaleUp{group: group, template: template, count: max(group.Min, len(members))}) {
+		if share.count == 0 {
+			continue
+		}
+
 		for _, name := range types {
-			if usage, ok := findVCPUUsage(name, share.isSpot); ok && share.count > 0 {
-				usages = append(usages, usage)
+			usage, isKnown := findVCPUUsage(name, share.isSpot)
+			if !isKnown {
+				return 0, fmt.Errorf("there is no known quota for %s", name)
 			}
+			vcpus, err := countFree(usage.pool)
+			if err != nil {
+				return 0, err
+			}
+			fitting = min(fitting, vcpus/usage.vcpus)
 		}
 	}
-	return usages
+	return fitting, nil
 }
 
 // countFittingInSubnets returns how many instances of a group the free addresses are enough for. Auto Scaling spreads them evenly, so the
 // fullest subnet decides. With the VPC's own network, a node also takes the addresses of its pods.
-func countFittingInSubnets(in Input, group topology.AutoScalingGroup) int {
-	perInstance := 1
-	for _, instance := range topology.ActiveInstances(group.Ref(), in.Have.Instances) {
-		count := 0
-		for _, prefix := range instance.Addresses {
-			if prefix.Addr().Is4() {
-				count += 1 << (32 - prefix.Bits())
-			}
-		}
-		perInstance = max(perInstance, count)
-	}
+func countFittingInSubnets(in Input, group topology.AutoScalingGroup, countBlocks func(subnet topology.Ref) (int, error)) (int, error) {
+	addresses, blocks := measureAddressUse(topology.ActiveInstances(group.Ref(), in.Have.Instances))
 
 	fitting := math.MaxInt32
 	for _, ref := range group.Subnets {
 		subnet, _ := topology.Find[topology.Subnet](in.Want, ref)
 		isIPv6Only := !subnet.CIDR.IsValid() && subnet.IPv6CIDR != ""
-		if free, isKnown := freeAddresses(in, ref); isKnown && !isIPv6Only {
-			fitting = min(fitting, free/perInstance*len(group.Subnets))
+		free, isKnown := freeAddresses(in, ref)
+		if !isKnown || isIPv6Only {
+			continue
+		}
+		fitting = min(fitting, free/addresses*len(group.Subnets))
+
+		if blocks > 0 {
+			freeBlocks, err := countBlocks(ref)
+			if err != nil {
+				return 0, err
+			}
+			fitting = min(fitting, freeBlocks/blocks*len(group.Subnets))
 		}
 	}
-	return fitting
+	return fitting, nil
+}
+
+// measureAddressUse returns the most IPv4 addresses that one of the instances has, and the most free /28 blocks that one like it could
+// take. The latter is zero without prefixes. With them, single addresses count too, because EC2 may put each into a free block.
+func measureAddressUse(instances []topology.Instance) (addresses, blocks int) {
+	addresses = 1
+	for _, instance := range instances {
+		count := 0
+		ranges := 0
+		for _, prefix := range instance.Addresses {
+			if prefix.Addr().Is4() {
+				count += 1 << (32 - prefix.Bits())
+				ranges++
+			}
+		}
+
+		addresses = max(addresses, count)
+		if hasPrefixes := count > ranges; hasPrefixes {
+			blocks = max(blocks, ranges)
+		}
+	}
+	return addresses, blocks
 }
