@@ -2,6 +2,7 @@ package desired
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 )
@@ -45,3 +46,6 @@ func (m manifest) imageUse(group kopsspec.InstanceGroup) ImageUse {
 		Follow:       m.followsImage(group),
 	}
 }
+
+// IsPublicParameter reports whether the image is named by one of the SSM parameters that AWS has for publishers in every region.
+func (u ImageUse) IsPublicParameter() bool { return strings.HasPrefix(u.Image, "ssm:/aws/service/") }

@@ -30,7 +30,8 @@ type Image struct {
 
 // IsNewerThan reports whether the image was published after the other. Each region has its own date for the same image.
 func (i Image) IsNewerThan(other Image) bool {
-	isSame := i.Owner == other.Owner && i.Name == other.Name
+	hasSamePublisher := i.Owner == other.Owner || i.Use.IsPublicParameter() // which may use another account in another region
+	isSame := hasSamePublisher && i.Name == other.Name
 	return !isSame && cmp.Or(i.Created.Compare(other.Created), cmp.Compare(i.Name, other.Name)) > 0
 }
 

@@ -23,8 +23,8 @@ type Promotion struct {
 
 	// explanation is the note of the plan.
 	explanation string
-	// unobserved is the image name under which AWS may have the tested AMI, if the observation lacks that.
-	unobserved string
+	// unobserved has the image names under which AWS may have the tested AMI, if the observation lacks that.
+	unobserved []string
 }
 
 // takeTested gives a group the AMI that a commit asks for: the one of the earlier environments, or else the latest.
@@ -40,7 +40,7 @@ func (p imagePinner) takeTested(image *Image) {
 
 	pinned := p.oldPins[image.Group].AMI
 	source := p.earlier.FindImage(image.Use, p.describeAMI(pinned))
-	tested := p.findAMI(source.Image)
+	tested := p.findAMI(*image, source.Image)
 	promotion := &image.Promotion
 
 	// Such a name is the same image wherever it resolves, so the soak of the commit covers it.
@@ -59,10 +59,10 @@ func (p imagePinner) takeTested(image *Image) {
 		promotion.explanation = fmt.Sprintf("it gets the AMI that %s tests, which is not known yet; today the image resolves to %s",
 			source.Cluster, p.formatAMI(image.Latest))
 	case tested == "":
-		promotion.unobserved = p.nameInRegion(source.Image)
-		promotion.Wait = rules.Verdict{Answer: rules.Wait, Reason: p.describeUnavailable(source)}
+		promotion.unobserved = p.listNamesInRegion(*image, source.Image)
+		promotion.Wait = rules.Verdict{Answer: rules.Wait, Reason: p.describeUnavailable(*image, source)}
 		promotion.explanation = fmt.Sprintf("%s has %s, which is not available here; only an override of the wait gives it the untested %s",
-			source.Cluster, promotion.unobserved, p.formatAMI(image.Latest))
+			source.Cluster, promotion.unobserved[0], p.formatAMI(image.Latest))
 	default:
 		p.pinToSource(image, source, tested)
 		if isCovered := isExact && tested == image.Latest; !isCovered && tested != pinned {
@@ -76,7 +76,7 @@ func (p imagePinner) takeTested(image *Image) {
 func (p imagePinner) takeNewer(image *Image) {
 	pinned := p.describeAMI(image.Pin.AMI)
 	source := p.earlier.FindImage(image.Use, pinned)
-	tested := p.findAMI(source.Image)
+	tested := p.findAMI(*image, source.Image)
 
 	// An earlier cluster may be behind this one, and must not take it back. Only the publisher may, by withdrawing an image.
 	isUpdate := source.Image.IsNewerThan(pinned) || tested == image.Latest
@@ -98,8 +98,8 @@ func (p imagePinner) takeNewer(image *Image) {
 	case !p.mayFollow:
 		return
 	case tested == "":
-		image.Promotion.unobserved = p.nameInRegion(source.Image)
-		image.Promotion.Withheld = p.describeUnavailable(source)
+		image.Promotion.unobserved = p.listNamesInRegion(*image, source.Image)
+		image.Promotion.Withheld = p.describeUnavailable(*image, source)
 		return
 	default:
 		p.pinToSource(image, source, tested)
@@ -147,14 +147,12 @@ func (p imagePinner) pinToSource(image *Image, source rules.ImageSource, ami str
 	image.Promotion.explanation = text
 }
 
-// findAMI returns the observed AMI that can be launched here for an earlier cluster's image, or "".
-func (p imagePinner) findAMI(image rules.Image) string {
+// findAMI returns the observed AMI that a group can launch here for an earlier cluster's image, or "".
+func (p imagePinner) findAMI(group Image, tested rules.Image) string {
+	names := p.listNamesInRegion(group, tested)
 	amis := p.state.Facts.AMIs
 	for _, id := range slices.Sorted(maps.Keys(amis)) {
-		isSame := id == image.AMI
-		if image.Region != p.region {
-			isSame = image.Name != "" && amis[id].Owner == image.Owner && amis[id].Name == image.Name
-		}
+		isSame := slices.Contains(names, id) || slices.Contains(names, amis[id].Owner+"/"+amis[id].Name)
 		if isSame && amis[id].Exists {
 			return id
 		}
@@ -162,16 +160,26 @@ func (p imagePinner) findAMI(image rules.Image) string {
 	return ""
 }
 
-// nameInRegion returns an earlier cluster's image as spec.image would name it in this region.
-func (p imagePinner) nameInRegion(image rules.Image) string {
-	if image.Region == p.region || image.Name == "" {
-		return image.AMI
+// listNamesInRegion returns an earlier cluster's image as spec.image could name it in this region, the likeliest name first.
+//
+// Amazon publishes from other accounts in opt-in regions, and a public parameter shows which one that is here. Any other parameter
+// proves nothing: two accounts may each build an image of the same name.
+func (p imagePinner) listNamesInRegion(group Image, tested rules.Image) []string {
+	if tested.Region == p.region || tested.Name == "" {
+		return []string{tested.AMI}
 	}
-	return image.Owner + "/" + image.Name
+
+	name := tested.Owner + "/" + tested.Name
+	publisher := p.state.Facts.AMIs[group.Latest].Owner
+	if group.Use.IsPublicParameter() && publisher != "" && publisher != tested.Owner {
+		return []string{publisher + "/" + tested.Name, name}
+	}
+	return []string{name}
 }
 
-func (p imagePinner) describeUnavailable(source rules.ImageSource) condition.Condition {
-	return condition.Of(condition.ImageUnavailable, "cluster", source.Cluster, "region", p.region, "image", p.nameInRegion(source.Image))
+func (p imagePinner) describeUnavailable(group Image, source rules.ImageSource) condition.Condition {
+	name := p.listNamesInRegion(group, source.Image)[0]
+	return condition.Of(condition.ImageUnavailable, "cluster", source.Cluster, "region", p.region, "image", name)
 }
 
 func (p imagePinner) describeAMI(ami string) rules.Image { return describeAMI(p.state, p.region, ami) }
@@ -204,8 +212,10 @@ func (image Image) AsksEarlier() bool {
 func (images Images) ListUnobservedTested() []string {
 	var names []string
 	for _, image := range images {
-		if name := image.Promotion.unobserved; name != "" && !slices.Contains(names, name) {
-			names = append(names, name)
+		for _, name := range image.Promotion.unobserved {
+			if !slices.Contains(names, name) {
+				names = append(names, name)
+			}
 		}
 	}
 	return names

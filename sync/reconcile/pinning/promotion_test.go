@@ -15,7 +15,7 @@ import (
 
 // The region has ami-0 to ami-3, of which the last is the latest. The group is pinned to ami-1.
 func TestAGroupTakesTheAMIOfTheEarlierEnvironment(t *testing.T) {
-	const floating, exact = "ssm:/current", "ubuntu/noble-3"
+	const floating, public, exact = "ssm:/current", "ssm:/aws/service/current", "ubuntu/noble-3"
 	now := time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 	group := topology.AutoScalingGroup{Name: "nodes"}.Ref()
 
@@ -33,6 +33,10 @@ func TestAGroupTakesTheAMIOfTheEarlierEnvironment(t *testing.T) {
 	abroad.AMI, abroad.Region = "ami-irish", "eu-west-1"
 	foreign := *abroad
 	foreign.Owner = "5678"
+	foreignOld := foreign
+	foreignOld.Name = "noble-1.5"
+	foreignPinned := foreign // that region got the image a day later
+	foreignPinned.Name = "noble-1"
 	unshared := tested("ami-2")
 	unshared.AMI = "ami-private" // this account has a copy with its name
 	undecided := &rules.Image{}
@@ -66,12 +70,25 @@ func TestAGroupTakesTheAMIOfTheEarlierEnvironment(t *testing.T) {
 		"only another owner has the name": {
 			request: refresh, staging: &foreign, want: "ami-3", note: "not available here", lookup: "5678/noble-2", wait: condition.ImageUnavailable,
 		},
+		"a public parameter has another owner here": {
+			request: request{Name: public}, staging: &foreign, want: "ami-2", note: "as ami-irish in eu-west-1", isBehind: true,
+		},
+		"both owners are asked": {
+			request: request{Name: public}, staging: &foreignOld, want: "ami-3", note: "staging has 1234/noble-1.5",
+			lookup: "1234/noble-1.5 5678/noble-1.5", wait: condition.ImageUnavailable,
+		},
 		"a refresh before staging's": {request: refresh, staging: tested("ami-1"), want: "ami-1", note: "ami-3, must be tested there first", isBehind: true},
 		"no commit":                  {staging: tested("ami-2"), want: "ami-1", note: "set quorate.dev/refresh-image"},
 		"no commit in staging":       {staging: tested("ami-1"), want: "ami-1", note: "which staging must test first", isBehind: true},
 
 		"it follows":                   {request: follow, staging: tested("ami-2"), want: "ami-2", note: "asks for a newer image: it gets ami-2", isBehind: true},
 		"it follows to another region": {request: follow, staging: abroad, want: "ami-2", note: "in eu-west-1", isBehind: true},
+		"it follows another owner": {
+			request: request{Name: public, Follow: true}, staging: &foreign, want: "ami-2", note: "in eu-west-1", isBehind: true,
+		},
+		"it has that owner's image": {
+			request: request{Name: public, Follow: true}, staging: &foreignPinned, want: "ami-1", note: "staging must test first", isBehind: true,
+		},
 		"it follows alone":             {request: follow, want: "ami-3", note: "no earlier cluster uses this image"},
 		"it follows after the soak":    {request: follow, staging: soaking, want: "ami-1", note: "prod gets a new image at", isWithheld: true},
 		"it follows an unknown AMI":    {request: follow, staging: undecided, want: "ami-1", note: "has yet to test", isWithheld: true},
@@ -112,6 +129,9 @@ func TestAGroupTakesTheAMIOfTheEarlierEnvironment(t *testing.T) {
 			}
 			if !c.isNew {
 				pinner.oldPins = map[topology.Ref]desired.ImagePin{group: {AMI: "ami-1", Name: floating}}
+			}
+			if wanted.Follow {
+				pinner.oldPins[group] = desired.ImagePin{AMI: "ami-1", Name: wanted.Name}
 			}
 
 			images := pinner.decidePins([]request{wanted})
