@@ -117,6 +117,9 @@ func decideStep(in Input, decision Decision, keysets []kopskeyset.State, interru
 	if decision.Wait = checkNodes(in.Cluster, decision.Step, keysets); decision.Wait.IsSet() {
 		return decision
 	}
+	if decision.Wait = checkTokens(in.Cluster, in.Confirmations, decision.Step, keysets); decision.Wait.IsSet() {
+		return decision
+	}
 	if !decision.IsApproved {
 		decision.Wait = askToConfirm(in, decision.Step, keysets, in.Confirmations.Add(request).Value, isRequested)
 		return decision
@@ -292,7 +295,9 @@ func askToConfirm(in Input, step kopskeyset.Step, keysets []kopskeyset.State, id
 
 // Request returns the write for an operator who asks for a step, or what it waits for. Both are zero if no keyset is ready for that
 // step. keysets are those to choose from. cluster must have Live.
-func Request(cluster Cluster, step kopskeyset.Step, keysets []kopskeyset.State) (kopskeyset.Write, condition.Condition) {
+func Request(
+	cluster Cluster, confirmations *confirm.Ledger, step kopskeyset.Step, keysets []kopskeyset.State,
+) (kopskeyset.Write, condition.Condition) {
 	// The gate comes first, because the keysets may not be known before the plan is applied.
 	if wait := condition.First(checkNodes(cluster, step, keysets), checkControlPlane(cluster, step)); wait.IsSet() {
 		return kopskeyset.Write{}, wait
@@ -305,7 +310,7 @@ func Request(cluster Cluster, step kopskeyset.Step, keysets []kopskeyset.State) 
 	if len(ready) == 0 {
 		return kopskeyset.Write{}, condition.Condition{}
 	}
-	if wait := checkLive(cluster, step, ready); wait.IsSet() {
+	if wait := condition.First(checkTokens(cluster, confirmations, step, ready), checkLive(cluster, step, ready)); wait.IsSet() {
 		return kopskeyset.Write{}, wait
 	}
 	return kopskeyset.NewWrite(step, ready), condition.Condition{}

@@ -280,7 +280,7 @@ func TestNoStepIsWrittenWhileANodeMayLackTheLast(t *testing.T) {
 					t.Errorf("a commit for %s: %s, want %q", cluster.Keysets[0].Name, describe(got), want)
 				}
 
-				write, wait := Request(cluster, kopskeyset.Promote, cluster.Keysets)
+				write, wait := Request(cluster, confirm.NewLedger(confirm.Scope{}, confirm.Record{}), kopskeyset.Promote, cluster.Keysets)
 				if wait.MessageID != want || write.IsSet() != (want == open) {
 					t.Errorf("the command for %s: %q, want %q", cluster.Keysets[0].Name, wait, want)
 				}
@@ -306,6 +306,7 @@ func TestDistrustWaitsForQuoratesOwnCredentials(t *testing.T) {
 		cluster := atRest(keysets("1 *2", "*1")[:1])
 		cluster.Keysets[0].Name = tt.keyset
 		cluster.Live.Kubeconfig = tt.own
+		cluster.At = now.Add(tokenRenewal)
 
 		if got := decideConfirmed(Input{Cluster: cluster}, kopskeyset.Record{}); got.Write.IsSet() == tt.isCut {
 			t.Errorf("case %d: %s", i, describe(got))

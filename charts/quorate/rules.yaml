@@ -69,7 +69,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} instance groups of {{ $labels.cluster }} cannot launch instances, because their image is deregistered"
+          summary: "{{ $value }} instance groups of {{ $labels.cluster }} cannot launch instances, because their image is deregistered, disabled or not allowed"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateimagederegistered
       - alert: QuorateBackupOld
         expr: time() - quorate_backup_timestamp_seconds > quorate_backup_max_age_seconds unless on (cluster) quorate_stopped == 1

@@ -26,11 +26,15 @@ instances. quorate.dev/rotate-keys does the same by a commit.
 
 etcd loses quorum if its members do not trust each other, so a step is refused
 until every node has the last one and the control plane is ready. Repeating a
-step changes nothing.`,
+step changes nothing.
+
+Pods keep their tokens for up to a day, so distrust of service-account is refused
+for that long. If the key has leaked, give --confirm the ID in the refusal.`,
 	}
 
 	opts.addClusterFlags(cmd)
 	cmd.Flags().StringVar(&opts.keyset, "keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
+	addConfirmFlag(cmd, &opts.confirmed)
 
 	var steps []string
 	for _, step := range kopskeyset.Steps {
@@ -43,7 +47,8 @@ step changes nothing.`,
 // rotateOptions holds the flags of quorate rotate.
 type rotateOptions struct {
 	clusterOptions
-	keyset string
+	keyset    string
+	confirmed []string
 }
 
 // rotate runs one step of a rotation, and writes the new keysets into the cluster's state store.
@@ -79,7 +84,7 @@ func (o *rotateOptions) writeStep(ctx context.Context, step kopskeyset.Step, clu
 	if err != nil {
 		return nil, err
 	}
-	planned, err := planner.Plan(ctx, cluster)
+	planned, err := planner.Plan(ctx, withConfirmations(cluster, o.confirmed))
 	if err != nil {
 		return nil, fmt.Errorf("check for pending changes: %w", err)
 	}

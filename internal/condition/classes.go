@@ -22,7 +22,7 @@ func (c Condition) NeedsPerson() bool {
 
 // withKnownEnd lists the messages that announce a wait that ends at [Condition.Until], if that is set. For others, that
 // is a time limit.
-var withKnownEnd = []MessageID{CanaryBaking, InstanceDraining, NameRemembered, NodeUnhealthy, VolumeJustChanged}
+var withKnownEnd = []MessageID{CanaryBaking, InstanceDraining, NameRemembered, NodeUnhealthy, RotationAwaitsTokens, VolumeJustChanged}
 
 // HasKnownEnd reports whether the condition only waits for a time that is known.
 func (c Condition) HasKnownEnd() bool {

@@ -240,14 +240,17 @@ var (
 
 // The code ImageDeregistered, and its message.
 var (
-	CodeImageDeregistered = defineCode("ImageDeregistered", "A group's AMI no longer exists. Choose another.")
+	CodeImageDeregistered = defineCode("ImageDeregistered", "A group's AMI is gone, disabled or not allowed. Choose another.")
 
 	ImageDeregistered = CodeImageDeregistered.define("ImageDeregistered", message{
-		actor:  Author,
-		text:   "image {ami} of {groups} is deregistered; {do}",
-		remedy: "set quorate.dev/refresh-image to any new value, or change spec.image",
+		actor: Author,
+		text:  "image {ami} of {groups} is deregistered, disabled or not allowed; {do}",
+		remedy: "set quorate.dev/refresh-image to any new value, or change spec.image; " +
+			"or have its owner enable and share it, and check the account's Allowed AMIs",
+		shortRemedy: "set quorate.dev/refresh-image, or allow it",
 		explanation: "These groups cannot launch instances, so Quorate terminates none of their instances. Other groups and changes are " +
-			"not affected. Setting the annotation to any new value resolves spec.image to an AMI again.",
+			"not affected. Setting the annotation to any new value resolves spec.image to an AMI again. EC2 does not say why it hides " +
+			"an AMI. If the account's Allowed AMIs setting rejects it, that may reject a newer one too.",
 	})
 )
 

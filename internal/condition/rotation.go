@@ -31,12 +31,19 @@ var (
 
 // The code RotationInProgress, and its messages.
 var (
-	CodeRotationInProgress = defineCode("RotationInProgress", "A key rotation waits until every node has its last step.")
+	CodeRotationInProgress = defineCode("RotationInProgress", "A key rotation waits until every node and pod has its last step.")
 
 	RotationWaits = CodeRotationInProgress.define("RotationWaits", message{
 		actor:       Service,
 		text:        "the key rotation can go on to {step} once {event}",
 		explanation: "Nodes that lack a step would not trust the others after the next one.",
+	})
+
+	RotationAwaitsTokens = CodeRotationInProgress.define("RotationAwaitsTokens", message{
+		actor: Service,
+		text: "the key rotation can go on to {step} at {ready}, when {event}; if the key has leaked, " +
+			"set quorate.dev/confirm: {confirm} to skip the wait",
+		explanation: "A pod keeps its token for up to a day, and AWS may keep the keys with which it verifies tokens.",
 	})
 
 	RotationUnread = CodeRotationInProgress.define("RotationUnread", message{

@@ -39,6 +39,7 @@ const (
 	Overwrite       Action = "overwrite"  // restore etcd although it has quorum
 	PromoteKeys     Action = "promote"    // sign with the new keys of a rotation
 	DistrustKeys    Action = "distrust"   // stop trusting its old keys
+	LeakedKey       Action = "leaked"     // go on with a rotation although pods would lose access with their tokens
 	OverrideRules   Action = "now"        // apply a plan without waiting for a window, a freeze or an earlier environment
 	ApplyStale      Action = "stale"      // let a command apply manifests that lack the commit of the cluster's service
 	ApplyRewritten  Action = "rewritten"  // delete resources although the branch has lost the commit that asked for them

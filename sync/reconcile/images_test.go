@@ -53,7 +53,7 @@ func TestTheStateOfAnImageIsReported(t *testing.T) {
 		},
 		"it is deregistered": {
 			image:   pinning.Image{Pin: pin, Deregistered: true},
-			summary: "deregistered; set quorate.dev/refresh-image",
+			summary: "deregistered, disabled or not allowed; set quorate.dev/refresh-image",
 			count:   status.Images{Deregistered: 1},
 			blocked: true,
 		},

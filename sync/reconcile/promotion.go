@@ -19,7 +19,9 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 
 	// During a restore of etcd, the plan lacks the changes that must wait for it. A key rotation that waits for a person gives up its
 	// slot and its admission, so that each of its steps needs a window of its own. Later environments wait for all three.
-	isRotating := planned.Rotation.IsOwed && !planned.Rotation.Wait.NeedsPerson()
+	// So does one that waits a day for new tokens.
+	isResting := planned.Rotation.Wait.NeedsPerson() || planned.Rotation.Wait.Is(condition.RotationAwaitsTokens)
+	isRotating := planned.Rotation.IsOwed && !isResting
 	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || isRotating
 	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !hasWorkLeft)
 	problem, isTransient := findHealthProblem(result)

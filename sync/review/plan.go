@@ -249,8 +249,8 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum}
 	case confirm.AcceptPending, confirm.StrandVolumes, confirm.StrandPods, confirm.EmptyBalancer:
 		return []diff.Risk{diff.RiskDestructive, diff.RiskRolling}
-	case confirm.PromoteKeys, confirm.DistrustKeys:
-		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling} // either can cut off clients
+	case confirm.PromoteKeys, confirm.DistrustKeys, confirm.LeakedKey:
+		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling} // each can cut off clients
 	case confirm.ReplaceNode:
 		return []diff.Risk{diff.RiskQuorum}
 	case confirm.FirstPlan, confirm.Preflight, confirm.CorrectDrift, confirm.Retry, confirm.OverrideRules, confirm.ApplyStale,

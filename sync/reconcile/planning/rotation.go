@@ -197,7 +197,7 @@ func (p Planner) PlanRotationStep(ctx context.Context, planned Planned, step kop
 	cluster.IsRolloutActive = stored.Active
 	cluster.Live = &live
 
-	write, wait := rotation.Request(cluster, step, keysets)
+	write, wait := rotation.Request(cluster, planned.Confirmations, step, keysets)
 	if wait.IsSet() {
 		return kopskeyset.Write{}, fmt.Errorf("no keyset was changed: %s", wait.WithRemedy())
 	}
