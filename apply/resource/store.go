@@ -76,10 +76,11 @@ func (s *stateStore) putPublic(ctx context.Context, location s3Path, content str
 
 	in := newPutInput(location, content)
 	in.ACL = s3types.ObjectCannedACLPublicRead
-	if _, err = callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in); err != nil {
-		return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", location.bucket, err)
+	err = s.sendPut(ctx, in)
+	if err == nil || condition.WaitReason(err).IsSet() {
+		return err
 	}
-	return nil
+	return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", location.bucket, err)
 }
 
 // needsACL reports whether a write must set the public-read ACL: an existing object has that ACL now, or the object is new and
