@@ -90,11 +90,14 @@ func (g *Gate) WithPermits(ctx context.Context, phase disruption.Phase, group to
 // refresh observes again, unless a permit from the last observation would still have half of its time.
 func (g *Gate) refresh(ctx context.Context, group topology.Ref) error {
 	if group != g.group || time.Since(g.observedAt) > awscall.PermitTTL/2 {
+		// An observation is as old as its first read. Say the nodes are listed, and a throttled load balancer answers 20 seconds later.
+		// A node may have failed in between.
+		startedAt := time.Now()
 		now, err := g.Observe(ctx, group)
 		if err != nil {
 			return fmt.Errorf("check what still serves: %w", err)
 		}
-		g.now, g.group, g.observedAt = now, group, time.Now()
+		g.now, g.group, g.observedAt = now, group, startedAt
 	}
 
 	for _, id := range g.admitted {

@@ -168,3 +168,22 @@ func TestTheGateAdmitsNobodyWithoutAnObservation(t *testing.T) {
 		t.Errorf("Admit() admitted %q", admitted)
 	}
 }
+
+func TestAPermitIsAsOldAsTheFirstReadOfItsObservation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, gate := newWorld()
+		gate.Observe = func(ctx context.Context, group topology.Ref) (Observation, error) {
+			defer time.Sleep(2 * time.Second)
+			return w.observe(ctx, group)
+		}
+		want := time.Now().Add(awscall.PermitTTL)
+
+		expires, err := redeem(gate.WithPermits(t.Context(), disruption.Start, nodes, "a"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !expires.Equal(want) {
+			t.Errorf("the permit expires %s too late", expires.Sub(want))
+		}
+	})
+}
