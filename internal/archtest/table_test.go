@@ -353,8 +353,8 @@ var importRules = map[string]importRule{
 	"sync/reconcile/bootfiles": {
 		[]string{
 			"actual", "actual/discovery", "desired", "desired/kopsfields", "desired/rendering", "diff/revision", "internal/awsapi",
-			"internal/karpenter", "internal/kopsbin", "internal/kopskeys", "internal/kopskeyset", "internal/kopsstore", "internal/printable",
-			"internal/topology",
+			"internal/awscall", "internal/karpenter", "internal/kopsbin", "internal/kopskeys", "internal/kopskeyset", "internal/kopsstore",
+			"internal/printable", "internal/topology",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
 	},

@@ -14,8 +14,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -75,17 +77,23 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 		client = o.HTTP
 	}
 
+	// The metadata client needs the configuration that it is a part of, so it is filled in below.
+	metadata := new(imds.Client)
+
 	// The SDK's default logger writes debug lines to stderr, between the structured lines of the service's log.
 	cfg, err := config.LoadDefaultConfig(ctx,
 		config.WithRegion(o.Region),
 		config.WithHTTPClient(client),
 		config.WithEndpointCredentialOptions(func(e *endpointcreds.Options) { e.HTTPClient = client }),
+		config.WithEC2RoleCredentialOptions(func(e *ec2rolecreds.Options) { e.Client = metadata }),
 		config.WithLogger(logging.Nop{}),
 	)
 	if err != nil {
 		return aws.Config{}, fmt.Errorf("load AWS configuration: %w", err)
 	}
 
+	*metadata = *imds.NewFromConfig(cfg, retryMetadataQuickly)
+	cfg.Credentials = &credentialChain{providers: cfg.Credentials}
 	if folder := os.Getenv(KeyFolderVariable); folder != "" {
 		cfg.Credentials = aws.NewCredentialsCache(keyFolder(folder))
 	}

@@ -229,6 +229,10 @@ func IsCredentialsError(err error) bool {
 	return strings.Contains(text, "get credentials") || strings.Contains(text, "failed to refresh cached credentials")
 }
 
+// LacksCredentials reports whether no provider has credentials. The SDK tries the instance metadata service last, so its failure means
+// that all others were unset. err must not be nil.
+func LacksCredentials(err error) bool { return strings.Contains(err.Error(), "no EC2 IMDS role found") }
+
 // IsOutcomeUnknown reports whether a failed call may still have taken effect: there was no response, or a server error.
 func IsOutcomeUnknown(err error) bool {
 	if IsThrottled(err) {

@@ -120,10 +120,9 @@ func explainError(subject string, err error) rankedReason {
 	return rankUnknown.with(condition.Of(condition.RequestFailed, "why", why))
 }
 
-// explainMissingCredentials explains why the SDK has no credentials to sign a call with. The SDK tries the instance metadata
-// service last, so "no EC2 IMDS role found" means that no other provider had credentials either.
+// explainMissingCredentials explains why the SDK has no credentials to sign a call with.
 func explainMissingCredentials(err error) condition.Condition {
-	if strings.Contains(err.Error(), "no EC2 IMDS role found") {
+	if LacksCredentials(err) {
 		return condition.Of(condition.CredentialsMissing)
 	}
 	_, why, _ := strings.Cut(err.Error(), "failed to refresh cached credentials, ")

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -37,7 +38,12 @@ func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired
 }
 
 func (f TopologyBuilder) sketchWithStoredKops(ctx context.Context, c desired.Cluster, request rendering.Request) (desired.Cluster, error) {
-	stored := f.readKopsVersion(ctx, c)
+	// Nothing can be observed without credentials, and kops would only delay that answer.
+	stored, err := f.loadKopsVersion(ctx, c)
+	if err != nil && awscall.LacksCredentials(err) {
+		return desired.Cluster{}, fmt.Errorf("read the state store: %w", err)
+	}
+
 	version, err := c.ChooseKopsVersion(stored)
 	if err != nil {
 		return desired.Cluster{}, err
@@ -59,19 +65,25 @@ func IsUnrenderable(err error) bool {
 // That error is dropped, because no file that instances boot from depends on this result: [TopologyBuilder.Complete] reads the
 // version itself, and fails if it cannot.
 func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster) string {
+	version, _ := f.loadKopsVersion(ctx, c)
+	return version
+}
+
+// loadKopsVersion is [TopologyBuilder.readKopsVersion] with its error.
+func (f TopologyBuilder) loadKopsVersion(ctx context.Context, c desired.Cluster) (string, error) {
 	if f.Stores == nil {
-		return ""
+		return "", nil
 	}
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
-		return ""
+		return "", err
 	}
 
 	text, err := store.Read(ctx, topology.KopsVersionFile)
 	if err != nil {
-		return ""
+		return "", err
 	}
-	return string(text)
+	return string(text), nil
 }
 
 // Sketch returns the cluster with the topology that kops renders from the manifests alone. Unlike [TopologyBuilder.Sketch], it
