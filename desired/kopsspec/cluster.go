@@ -39,11 +39,13 @@ type ClusterSpec struct {
 	} `json:"api"`
 	AdditionalNetworkCIDRs []string            `json:"additionalNetworkCIDRs"`
 	AdditionalPolicies     map[string]string   `json:"additionalPolicies"`
+	Assets                 Assets              `json:"assets"`
 	CloudLabels            map[string]string   `json:"cloudLabels"`
 	CloudProvider          string              `json:"cloudProvider"`
 	ClusterAutoscaler      ClusterAutoscaler   `json:"clusterAutoscaler"`
 	ConfigBase             string              `json:"configBase"`
 	DNSZone                string              `json:"dnsZone"`
+	EgressProxy            *struct{}           `json:"egressProxy"`
 	EtcdClusters           []EtcdCluster       `json:"etcdClusters"`
 	ExternalPolicies       map[string][]string `json:"externalPolicies"`
 	IAM                    IAM                 `json:"iam"`
@@ -75,6 +77,13 @@ type ClusterSpec struct {
 		} `json:"bastion"`
 	} `json:"topology"`
 	WarmPool WarmPool `json:"warmPool"`
+}
+
+// Assets are the mirrors from which nodes download files and images.
+type Assets struct {
+	ContainerProxy    string `json:"containerProxy"`
+	ContainerRegistry string `json:"containerRegistry"`
+	FileRepository    string `json:"fileRepository"`
 }
 
 // APILoadBalancer is the load balancer in front of the API servers.
@@ -131,6 +140,7 @@ type Subnet struct {
 	IPv6CIDR string `json:"ipv6CIDR"`
 	ID       string `json:"id"` // of an existing subnet
 	PublicIP string `json:"publicIP"`
+	Egress   string `json:"egress"`
 }
 
 // SSHCredential is an SSHCredential document: the public key that may log in to the instances.

@@ -40,7 +40,7 @@ func Decode(file string, data []byte) (Documents, []Problem) {
 // serve only to find further problems. They must never be applied, because the file says something else.
 func DecodeCorrected(file string, data []byte, corrections Corrections) (Documents, []Problem) {
 	data = Text(data)
-	if problem, bad := checkSizeAndEncoding(file, data); bad {
+	if problem, bad := checkText(file, data); bad {
 		return Documents{}, []Problem{problem}
 	}
 
@@ -72,24 +72,32 @@ type decoder struct {
 func (d *decoder) decodeChunk(c chunk) bool {
 	for node, err := range parseDocuments(c.text) { // a chunk has one document, unless it uses the "..." marker
 		if err != nil {
-			d.problems = append(d.problems, syntaxProblem(d.file, c.lineOffset, err))
+			d.problems = append(d.problems, explainSyntaxError(c, syntaxProblem(d.file, c.lineOffset, err)))
 			return true
 		}
 
+		// The parts of a joined document share the limits of one, because their aliases reach into each other.
 		expansion := expander{file: d.file, lineOffset: c.lineOffset, maxValues: MaxValues}
-		root := expansion.expand(node, 0)
-		d.problems = append(d.problems, expansion.problems...)
-		if expansion.limitExceeded || root.isNull() {
-			continue
-		}
+		for i, part := range splitJoinedDocuments(node) {
+			root := expansion.expand(part, 0)
+			if expansion.limitExceeded || root.isNull() {
+				break
+			}
+			if i > 0 {
+				d.errorf(root, "", "another document begins here, with its own apiVersion and kind; add a line with --- above it")
+			}
 
-		d.documentCount++
-		if d.documentCount > MaxDocuments {
-			d.errorf(root, "", "the file has more than %d documents; split it by cluster", MaxDocuments)
-			return false
+			d.documentCount++
+			if d.documentCount > MaxDocuments {
+				at := Position{File: d.file, Line: root.line, Column: root.column}
+				message := fmt.Sprintf("the file has more than %d documents; split it into several", MaxDocuments)
+				d.problems = append(d.problems, newLimitError(at, message))
+				return false
+			}
+			d.correctKeys(root)
+			d.decodeDocument(root)
 		}
-		d.correctKeys(root)
-		d.decodeDocument(root)
+		d.problems = append(d.problems, expansion.problems...)
 	}
 	return true
 }

@@ -110,12 +110,12 @@ func syntaxProblem(file string, lineOffset int, err error) Problem {
 	return newSyntaxError(at, "", "this is not valid YAML: "+detail)
 }
 
-// checkSizeAndEncoding returns a problem and true if the [Text] of a file is larger than [MaxBytes] or is not UTF-8 text.
-func checkSizeAndEncoding(file string, data []byte) (Problem, bool) {
+// checkText returns a problem and true if the [Text] of a file is larger than [MaxBytes], is not UTF-8 text, or has a merge conflict.
+func checkText(file string, data []byte) (Problem, bool) {
 	at := Position{File: file, Line: 1, Column: 1}
 	if len(data) > MaxBytes {
 		message := fmt.Sprintf("the file has %d bytes and may have at most %d; split it by cluster", len(data), MaxBytes)
-		return newSyntaxError(at, "", message), true
+		return newLimitError(at, message), true
 	}
 
 	for i := 0; i < len(data); {
@@ -128,5 +128,5 @@ func checkSizeAndEncoding(file string, data []byte) (Problem, bool) {
 		}
 		i += size
 	}
-	return Problem{}, false
+	return checkConflictMarkers(file, data)
 }

@@ -19,6 +19,8 @@ type expander struct {
 	lineOffset    int // lines of the file before the document
 	valueCount    int // the values and keys expanded so far
 	byteCount     int // the length of their text
+	aliasedCount  int // how many of them come from aliases
+	aliasDepth    int // the aliases that are being expanded
 	maxValues     int
 	limitExceeded bool // if set, the result is incomplete and must be discarded
 	problems      []Problem
@@ -43,7 +45,8 @@ func (e *expander) errorf(n *yaml.Node, format string, args ...any) {
 // reported a million times.
 func (e *expander) reportLimit(n *yaml.Node, format string, args ...any) {
 	if !e.limitExceeded {
-		e.errorf(n, format, args...)
+		at := Position{File: e.file, Line: e.lineOffset + n.Line, Column: n.Column}
+		e.problems = append(e.problems, newLimitError(at, fmt.Sprintf(format, args...)))
 	}
 	e.limitExceeded = true
 }
@@ -51,13 +54,22 @@ func (e *expander) reportLimit(n *yaml.Node, format string, args ...any) {
 // countValue counts one more key or value, and reports whether the document is still within the limits.
 func (e *expander) countValue(n *yaml.Node) bool {
 	e.valueCount++
-	if e.valueCount > e.maxValues {
-		e.reportLimit(n, "the document has more than %d values after its aliases are expanded; write it without aliases", e.maxValues)
+	if e.aliasDepth > 0 {
+		e.aliasedCount++
 	}
 
+	if e.valueCount > e.maxValues {
+		if e.aliasedCount > e.maxValues/2 {
+			e.reportLimit(n, "the document has more than %d values after its aliases are expanded; use fewer aliases", e.maxValues)
+		} else {
+			e.reportLimit(n, "the document has more than %d values; shorten its longest lists and mappings", e.maxValues)
+		}
+	}
+
+	// Only aliases can make a document longer than its file.
 	e.byteCount += len(n.Value)
 	if e.byteCount > maxExpandedBytes {
-		e.reportLimit(n, "the document has more than %d bytes after its aliases are expanded; write it without aliases", maxExpandedBytes)
+		e.reportLimit(n, "the document has more than %d bytes after its aliases are expanded; use fewer aliases", maxExpandedBytes)
 	}
 	return !e.limitExceeded
 }
@@ -112,7 +124,10 @@ func (e *expander) expandScalar(v *value, n *yaml.Node) {
 
 // expandAlias expands the node that an alias refers to, and gives the result the position of the alias.
 func (e *expander) expandAlias(n *yaml.Node, depth int) *value {
+	e.aliasDepth++
 	v := e.expand(n.Alias, depth+1)
+	e.aliasDepth--
+
 	v.line = e.lineOffset + n.Line
 	v.column = n.Column
 	return v

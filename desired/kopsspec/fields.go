@@ -73,7 +73,7 @@ const (
 
 // Missing yields the fields of the documents that have no type yet, or have [TypeNone]. It yields each field once, parents
 // first. Below a field without a type it guesses the structure from the document, so that one run of kops is usually enough.
-// For a field that kops lacks, it yields the places where its key may belong.
+// For a field that kops lacks, it yields the places where its key may belong, and its other name.
 func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 	return func(yield func(Field) bool) {
 		seen := map[string]bool{}
@@ -85,7 +85,7 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 				missing = []Field{current.field}
 			case typ == TypeUnknown && searches < maxPlaceSearches:
 				searches++
-				missing = f.listUnprobed(f.listNearbyPlaces(current))
+				missing = f.listUnprobed(slices.Concat(f.listNearbyPlaces(current), current.field.listSynonyms()))
 			}
 
 			for _, field := range missing {

@@ -28,6 +28,7 @@ func (g InstanceGroup) UsesKarpenter() bool { return g.Spec.Manager == "Karpente
 // InstanceGroupSpec has the fields of an InstanceGroup's spec that Quorate reads. kops's defaults are not applied. Volume sizes
 // are in GiB.
 type InstanceGroupSpec struct {
+	AssociatePublicIP     *bool             `json:"associatePublicIp"`
 	Autoscale             *bool             `json:"autoscale"`
 	CloudLabels           map[string]string `json:"cloudLabels"`
 	ExternalLoadBalancers []struct {

@@ -22,7 +22,7 @@ func TestHostileManifestsAreRefusedQuickly(t *testing.T) {
 		"aliases of a long text": {string(clusterWithSpec("addons: [&a " + strings.Repeat("a", 1<<19) + strings.Repeat(", *a", 100) + "]")), "bytes after its aliases are expanded"},
 		"too large":              {strings.Repeat("#", MaxBytes+1), "may have at most 1048576"},
 		"too many documents":     {strings.Repeat("a: b\n---\n", MaxDocuments+1), "more than 500 documents"},
-		"too many values":        {string(clusterWithSpec("addons: [" + strings.Repeat("1,", MaxValues) + "]")), "more than 100000 values"},
+		"too many values":        {string(clusterWithSpec("addons: [" + strings.Repeat("1,", MaxValues) + "]")), "more than 100000 values; shorten its longest lists"},
 		"not UTF-8":              {"a: b\nc: \xff", "byte 0xff is not UTF-8"},
 		"a huge wrong value":     {string(clusterWithSpec("networkCIDR: [" + strings.Repeat("a", 1<<19) + "]")), "expected a string, found a list"},
 	} {

@@ -32,6 +32,8 @@ type Problem struct {
 	Message  string   `json:"message"`
 	// Syntax is true if the text or a field could not be parsed. Other problems may be mere consequences of this one.
 	Syntax bool `json:"-"`
+	// PastLimit is true if the input exceeds a limit on its size. Nothing is to be spent on checking it further.
+	PastLimit bool `json:"-"`
 	// UnknownField says that the problem is a field that does not exist. Another version of kops may have it.
 	UnknownField bool `json:"-"`
 	// Meant is set if the problem is a misspelt key. It is the key that the message suggests; see [DecodeCorrected].
@@ -49,6 +51,13 @@ func newSyntaxError(at Position, path, message string) Problem {
 		Message:  message,
 		Syntax:   true,
 	}
+}
+
+// newLimitError returns an error about input that exceeds a limit.
+func newLimitError(at Position, message string) Problem {
+	problem := newSyntaxError(at, "", message)
+	problem.PastLimit = true
+	return problem
 }
 
 // Position returns where the problem is.
@@ -168,6 +177,11 @@ var pathNormalizer = strings.NewReplacer(
 	"cloudprovider.aws.", "",
 	"cloudconfig.", "",
 	"objectmeta", "metadata",
+	"configstore.base", "configbase",
+	"configstore.keypairs", "keystore",
+	"configstore.secrets", "secretstore",
+	"loadbalancecontroller", "loadbalancercontroller", // as kops misspells it
+	"nvidiagpu", "nvidia",
 	"aws", "",
 	".", "",
 	"[", "",
@@ -178,6 +192,14 @@ var pathNormalizer = strings.NewReplacer(
 // TranslateKopsPath translates a field path from an error of kops to the YAML path in this document. It translates the longest
 // prefix that the document has, and keeps the rest unchanged.
 func (s Source) TranslateKopsPath(path string) string {
+	// kops fills the control plane's kubelet from both masterKubelet and kubelet, and validates the result.
+	if setting, isOfControlPlane := strings.CutPrefix(path, "spec.controlPlaneKubelet"); isOfControlPlane {
+		if shared := s.TranslateKopsPath("spec.kubelet" + setting); s.Has(shared) && !s.Has(s.TranslateKopsPath("spec.masterKubelet"+setting)) {
+			return shared
+		}
+		path = "spec.masterKubelet" + setting
+	}
+
 	for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
 		name := pathNormalizer.Replace(strings.ToLower(path[:end]))
 		for _, known := range slices.Sorted(maps.Keys(s.positions)) {

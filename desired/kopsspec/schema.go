@@ -2,7 +2,6 @@ package kopsspec
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"regexp"
 	"strings"
@@ -226,18 +225,25 @@ func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 		remedy = "remove it"
 	}
 
-	meant := ""
+	var meant, flattened string
+	var isSynonym bool
 	if len(c.problems) < maxSuggestions {
-		if name, ok := SuggestName(entry.key, maps.Keys(s.fields)); ok {
-			severity = Error
-			remedy = fmt.Sprintf("did you mean %q?", name)
-			meant = name
-		}
+		meant, isSynonym = s.suggestField(entry.key)
+		flattened = s.findFlattened(entry)
+	}
+
+	if flattened != "" {
+		severity = Error
+		remedy = fmt.Sprintf("write each of its settings as a field of its own, such as %q", flattened)
+		meant = ""
+	} else if meant != "" {
+		severity = Error
+		remedy = fmt.Sprintf("did you mean %q?", meant)
 	}
 
 	// maxSurge resembles maxSize, but is more likely to be misplaced.
 	isSlip := meant != "" && levenshtein.Distance(strings.ToLower(entry.key), strings.ToLower(meant), nil) <= 1
-	if place := c.places[entry.value]; place != "" && !isSlip {
+	if place := c.places[entry.value]; place != "" && !isSlip && !isSynonym {
 		severity = Error
 		remedy = "it belongs " + place + ", so move it there"
 		meant = ""

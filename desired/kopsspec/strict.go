@@ -67,7 +67,7 @@ func (r *Report) ExpectKind(wanted, apiVersion, kind string) {
 // parseSingleDocument parses a file that must have exactly one YAML document.
 func parseSingleDocument(source Source, data []byte) (node *yaml.Node, problems []Problem) {
 	data = Text(data)
-	if problem, bad := checkSizeAndEncoding(source.file, data); bad {
+	if problem, bad := checkText(source.file, data); bad {
 		return nil, []Problem{problem}
 	}
 

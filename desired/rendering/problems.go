@@ -170,6 +170,10 @@ var rewordings = []struct {
 			`error parsing file "manifests.yaml"): `),
 	},
 	{
+		pattern:     regexp.MustCompile(`(ControlPlane)?Kubelet ClusterDNS`), // no manifest has these names
+		replacement: "clusterDNS",
+	},
+	{
 		pattern: regexp.MustCompile(natInstanceAlias),
 	},
 	{
