@@ -191,7 +191,7 @@ func TestNodeNextAction(t *testing.T) {
 			action.VerbTerminate, "i-new", "it is terminated", condition.Service},
 		{"also if only one check fails", failingNode(time.Hour, rolledFrom6, onlyEtcdFails, func(m *input.ControlPlaneGroup) { m.BootCanary.RetriedAt = now }),
 			action.VerbTerminate, "i-new", "failed before the retry", condition.Service},
-		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "b did not recover", condition.Service},
+		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "AWS launches no instance of template version 7", condition.Service},
 		{"also if AWS lists only the latest failures", failingNode(0, rolledFrom6, launchFails(time.Minute, noCapacityMessage), func(m *input.ControlPlaneGroup) { m.Launch.MayBeOlder = true }),
 			action.VerbHalt, "", "b did not recover", condition.Service},
 		{"after its time", failingNode(0, rolledFrom6, launchFails(14*time.Minute, noCapacityMessage)), action.VerbWait, "", "has failed to launch instances for 14 min", condition.AWS},

@@ -130,7 +130,7 @@ func TestWorkersNextAction(t *testing.T) {
 		{"a group that waits for its first instance has", workerGroup(nil, oneShort, unverifiedTemplate), "", "", ""},
 		{"the rollback point stays while the pin is about to move", workerGroup(of{working}, unverifiedTemplate, rolledBack, rolling), "", "", ""},
 		{"a template that does not launch gets time", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(14*time.Minute)), action.VerbWait, "", condition.GroupCannotLaunch},
-		{"then it halts the roll too", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(16*time.Minute)), action.VerbHalt, "", condition.RollHalts},
+		{"then it halts the roll too", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(16*time.Minute)), action.VerbHalt, "", condition.LaunchHalts},
 
 		{"after a halt the template goes back first", workerGroup(of{overdue}, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},
 		{"also if the canary came late", workerGroup(of{working}, unverifiedTemplate, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},

@@ -183,9 +183,9 @@ func (e *executor) detachVolume(ctx context.Context, remediation action.Remediat
 }
 
 func (e *executor) haltRollout(ctx context.Context, group input.Group, remediation action.Remediation, out *Outcome) error {
-	if group.Refusal != "" {
+	if why := rollout.ExplainRefusal(group, remediation); why != "" {
 		// The halt matters more than its explanation.
-		_ = e.recorder.Update(ctx, func(s *rollout.State) { s.Record.RecordRefusal(group.Ref, group.Refusal) })
+		_ = e.recorder.Update(ctx, func(s *rollout.State) { s.Record.RecordRefusal(group.Ref, why) })
 	}
 
 	mark := e.in.Rollout.Record.HaltMark(e.in.Cluster, group, remediation.Instance)

@@ -50,6 +50,7 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, validate Vali
 		}
 		if isRendered := cluster.Topology.Len() > 0; isRendered {
 			cluster.warnOfRefusedTags(&r)
+			cluster.warnOfUnsupportedKubernetes(&r)
 		}
 
 		if !hasErrors {
@@ -95,6 +96,9 @@ func (m manifest) apiName() string {
 func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
 	docs, problems := decodeFiles(files, schemaOf)
 	r.add(problems...)
+	if slices.ContainsFunc(problems, isPastLimit) {
+		return nil // kops would take minutes for the part that was read, and report the rest as missing
+	}
 	checkOwners(docs, r)
 
 	fileHasErrors := map[string]bool{}

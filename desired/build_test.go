@@ -1,11 +1,14 @@
 package desired
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 // buildOne builds the valid manifest with edits, and fails the test on any problem.
@@ -142,5 +145,29 @@ func TestValidatorProblemsAreAddedExceptWhereARuleFailed(t *testing.T) {
 	}
 	if clusters, problems := BuildChecked("", []File{{"k.yaml", []byte(good)}}, nil, validate); len(clusters) != 1 || len(problems) > 0 {
 		t.Errorf("valid manifest: got %d clusters, want 1 without problems; problems:\n%s", len(clusters), listProblems(problems))
+	}
+}
+
+func TestKopsIsNotAskedAboutInputPastALimit(t *testing.T) {
+	good := string(readFile(t, "testdata/clusters/private.yaml"))
+	const addon = "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}\n"
+	schemaOf := func(string, []kopsspec.Source) (kopsspec.Schema, error) {
+		t.Error("kops was asked for its fields")
+		return kopsspec.Schema{}, errors.ErrUnsupported
+	}
+	validate := func(c Cluster, _ bool) (Cluster, []Problem) {
+		t.Error("kops was asked to render the cluster")
+		return c, nil
+	}
+
+	for name, text := range map[string]string{
+		"documents": strings.Repeat(addon, kopsspec.MaxDocuments+1),
+		"values":    "a: [" + strings.Repeat("b,", kopsspec.MaxValues) + "]",
+		"bytes":     strings.Repeat("#", kopsspec.MaxBytes+1),
+	} {
+		clusters, problems := BuildChecked("", []File{{"k.yaml", []byte(good)}, {"more.yaml", []byte(text)}}, schemaOf, validate)
+		if len(clusters) > 0 || len(problems) != 1 {
+			t.Errorf("too many %s: got %d clusters, want none and one problem:\n%s", name, len(clusters), listProblems(problems))
+		}
 	}
 }

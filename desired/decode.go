@@ -57,7 +57,7 @@ func decodeOnce(files []File, corrections kopsspec.Corrections, schemaOf SchemaF
 		docs.Objects = append(docs.Objects, decoded.Objects...)
 	}
 
-	if schemaOf != nil {
+	if schemaOf != nil && !slices.ContainsFunc(r.problems, isPastLimit) {
 		r.addUnlessDuplicate(checkFields(docs, schemaOf))
 	}
 	return docs, r.problems
@@ -199,7 +199,9 @@ func checkDocuments(documents []specDocument, version string, schemaOf SchemaFun
 
 	schema, err := schemaOf(version, sources)
 	if errors.Is(err, kopsspec.ErrTooManyFields) {
-		return []Problem{sources[0].Problem(Error, "", err.Error())}, nil
+		problem := sources[0].Problem(Error, "", err.Error())
+		problem.PastLimit = true
+		return []Problem{problem}, nil
 	}
 	if err != nil {
 		return nil, err

@@ -95,6 +95,8 @@ func (r *report) add(problems ...Problem) { r.problems = append(r.problems, prob
 
 func isError(p Problem) bool { return p.Severity == Error }
 
+func isPastLimit(p Problem) bool { return p.PastLimit }
+
 // SummarizeProblems summarizes problems in one sentence: their number and the first one, preferring a syntax error. It returns
 // the zero value if there are none. The short form omits the YAML path if there is a line number.
 func SummarizeProblems(problems []Problem) condition.Long {

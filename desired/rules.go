@@ -34,6 +34,7 @@ var rules = []rule{
 	{name: "the service range is not too large for the API server", check: serviceRangeRule},
 	{name: "networkID is set if all subnets already exist", check: existingSubnetsRule},
 	{name: "NAT gateways do not share a public IP", check: publicIPRule},
+	{name: "nodes can download what they boot from", check: internetRule},
 	{name: "access lists have no duplicates", check: accessRule},
 
 	{name: "there is an etcd cluster main", check: etcdMainRule},

@@ -176,13 +176,21 @@ const iopsPerThroughput = 4
 
 const invalidSizeFormat = "%d GiB is not a valid size for a %s volume; use %d to %d"
 
+// diskPaths are the YAML paths of the settings of one volume.
+type diskPaths struct{ volumeType, size, iops, throughput string }
+
+// prefixedDiskPaths returns the paths of a volume whose fields share a prefix, such as spec.rootVolume.
+func prefixedDiskPaths(prefix string) diskPaths {
+	return diskPaths{volumeType: prefix + "Type", size: prefix + "Size", iops: prefix + "Iops", throughput: prefix + "Throughput"}
+}
+
 // checkDisk reports a volume type, size, IOPS or throughput that EBS does not support. Zero values stand for the defaults of
 // kops and AWS, except for the size.
-func checkDisk(r *report, source kopsspec.Source, path string, volume kopsspec.Volume) {
+func checkDisk(r *report, source kopsspec.Source, paths diskPaths, volume kopsspec.Volume) {
 	volumeType := cmp.Or(volume.Type, "gp3")
 	limit, known := ebsLimits[volumeType]
 	if !known {
-		r.errorf(source, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
+		r.errorf(source, paths.volumeType, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
 		return
 	}
 
@@ -191,13 +199,13 @@ func checkDisk(r *report, source kopsspec.Source, path string, volume kopsspec.V
 
 	switch {
 	case volume.Size < limit.minGiB || volume.Size > limit.maxGiB:
-		r.errorf(source, path, invalidSizeFormat, volume.Size, volumeType, limit.minGiB, limit.maxGiB)
+		r.errorf(source, paths.size, invalidSizeFormat, volume.Size, volumeType, limit.minGiB, limit.maxGiB)
 	case limit.maxIOPS > 0 && volume.IOPS > allowedIOPS:
-		r.errorf(source, path,
+		r.errorf(source, paths.iops,
 			"a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total",
 			volumeType, volume.Size, volume.IOPS, limit.iopsPerGiB, limit.maxIOPS)
 	case limit.maxThroughput > 0 && volume.Throughput > allowedThroughput:
-		r.errorf(source, path,
+		r.errorf(source, paths.throughput,
 			"%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput",
 			volume.Throughput, iopsPerThroughput*volume.Throughput, volumeType, limit.maxThroughput)
 	}
@@ -213,7 +221,7 @@ const (
 func diskRule(m manifest, r *report) {
 	for i, etcd := range m.Spec.EtcdClusters {
 		for j, member := range etcd.Members {
-			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), kopsspec.Volume{
+			checkDisk(r, m.Source, prefixedDiskPaths(memberPath(i, j, "volume")), kopsspec.Volume{
 				Type:       member.VolumeType,
 				Size:       cmp.Or(member.VolumeSize, defaultEtcdVolumeGiB),
 				IOPS:       member.VolumeIOPS,
@@ -223,28 +231,30 @@ func diskRule(m manifest, r *report) {
 	}
 
 	for _, group := range m.groups {
-		checkDisk(r, group.Source, "spec.rootVolumeType", kopsspec.Volume{
+		checkDisk(r, group.Source, prefixedDiskPaths("spec.rootVolume"), kopsspec.Volume{
 			Type:       group.Spec.RootVolumeType,
 			Size:       cmp.Or(group.Spec.RootVolumeSize, defaultRootVolumeGiB),
 			IOPS:       group.Spec.RootVolumeIOPS,
 			Throughput: group.Spec.RootVolumeThroughput,
 		})
 		for i, volume := range group.Spec.Volumes {
-			checkAdditionalVolume(r, group.Source, itemPath("spec.volumes", i)+".type", volume)
+			item := itemPath("spec.volumes", i)
+			paths := diskPaths{volumeType: item + ".type", size: item + ".size", iops: item + ".iops", throughput: item + ".throughput"}
+			checkAdditionalVolume(r, group.Source, paths, volume)
 		}
 	}
 }
 
 // checkAdditionalVolume is like [checkDisk], but also accepts the HDD types, which only additional volumes may have.
-func checkAdditionalVolume(r *report, source kopsspec.Source, path string, volume kopsspec.Volume) {
+func checkAdditionalVolume(r *report, source kopsspec.Source, paths diskPaths, volume kopsspec.Volume) {
 	if volume.Type == "st1" || volume.Type == "sc1" {
 		if volume.Size < minHardDiskGiB || volume.Size > maxHardDiskGiB {
-			r.errorf(source, path, invalidSizeFormat, volume.Size, volume.Type, minHardDiskGiB, maxHardDiskGiB)
+			r.errorf(source, paths.size, invalidSizeFormat, volume.Size, volume.Type, minHardDiskGiB, maxHardDiskGiB)
 		}
 		return
 	}
 
-	checkDisk(r, source, path, volume)
+	checkDisk(r, source, paths, volume)
 }
 
 // deviceName matches the device names that EC2 accepts for an additional volume (Amazon EC2 User Guide, "Device names for

@@ -70,14 +70,19 @@ func checkControlPlaneSize(group kopsspec.InstanceGroup, r *report) {
 	minSize := intOrDefault(group.Spec.MinSize, 1)
 	maxSize := intOrDefault(group.Spec.MaxSize, 1)
 
+	path := "spec.maxSize"
+	if maxSize == 1 {
+		path = "spec.minSize"
+	}
+
 	switch {
 	case isScaledToZero(group):
-		r.errorf(group.Source, "spec.maxSize",
+		r.errorf(group.Source, path,
 			"control-plane group %s is at zero while others run, so etcd would lack its members; "+
 				"write minSize: 1 and maxSize: 1, or stop the whole cluster: all groups at zero, with %s",
 			group.Name(), AllowDowntime)
 	case minSize != 1 || maxSize != 1:
-		r.errorf(group.Source, "spec.maxSize",
+		r.errorf(group.Source, path,
 			"control-plane group %s has size %d to %d and must be exactly one instance, because an etcd volume attaches to one; "+
 				"write minSize: 1 and maxSize: 1, and add groups for more control-plane nodes",
 			group.Name(), minSize, maxSize)
@@ -94,10 +99,14 @@ func controlPlaneTerminationRule(m manifest, r *report) {
 					"use the annotation quorate.dev/max-instance-age, which replaces them one at a time")
 		}
 		if usesSpotInstances(group) {
-			r.warnf(group.Source, "spec.maxPrice",
+			path, remedy := "spec.maxPrice", "remove maxPrice"
+			if group.Spec.MixedInstancesPolicy != nil {
+				path, remedy = "spec.mixedInstancesPolicy.onDemandAboveBase", "remove mixedInstancesPolicy, and any maxPrice"
+			}
+			r.warnf(group.Source, path,
 				"AWS may reclaim the control-plane node of group %s at two minutes' notice, along with those in other zones, "+
-					"and etcd would lose quorum. Remove maxPrice, and set onDemandAboveBase to 100",
-				group.Name())
+					"and etcd would lose quorum; %s",
+				group.Name(), remedy)
 		}
 	}
 }
@@ -165,10 +174,21 @@ func isValidTaint(taint string) bool {
 	return isValidLabel(key, value) && slices.Contains(taintEffects, effect)
 }
 
-// suspendRule warns about suspended Auto Scaling processes that prevent replacing instances.
+// scalingProcesses are the names that SuspendProcesses accepts. The last is in no reference, but a group lists it once all its
+// processes are suspended.
+var scalingProcesses = []string{
+	"AddToLoadBalancer", "AlarmNotification", "AZRebalance", "HealthCheck", "InstanceRefresh", "Launch", "ReplaceUnhealthy",
+	"ScheduledActions", "Terminate", "RemoveFromLoadBalancerLowPriority",
+}
+
+// suspendRule warns about suspended Auto Scaling processes that prevent replacing instances. It rejects a name that AWS would refuse in
+// the middle of the plan, because kops accepts any.
 func suspendRule(m manifest, r *report) {
 	for _, group := range m.groups {
 		for i, process := range group.Spec.SuspendProcesses {
+			if !slices.Contains(scalingProcesses, process) {
+				r.errorf(group.Source, itemPath("spec.suspendProcesses", i), "%s", unknownValueMessage("scaling process", process, scalingProcesses))
+			}
 			if process == "Launch" || process == "Terminate" {
 				r.warnf(group.Source, itemPath("spec.suspendProcesses", i),
 					"while %s is suspended no instance of group %s can be replaced, by a repair or by a rollout; "+

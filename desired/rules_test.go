@@ -137,6 +137,9 @@ var ruleCases = map[string][]ruleCase{
 		{[]edit{{"{name: a,", "{name: a, publicIP: 203.0.113.1,"}, {"{name: b,", "{name: b, publicIP: 203.0.113.1,"}},
 			`spec.subnets[1].publicIP: 203.0.113.1 is already the address of the NAT gateway of zone eu-west-1a`},
 	},
+	"nodes can download what they boot from": {
+		{[]edit{{"*type: Private", "type: Public"}, withoutPublicIP("nodes")}, `warning: spec.associatePublicIp: without a public address, a node of group nodes has no way to the internet`},
+	},
 	"access lists have no duplicates": {
 		replaceCase("  - 10.0.0.0/8\n", "  - 10.0.0.0/8\n  - 10.0.0.0/8\n", `spec.sshAccess[1]: 10.0.0.0/8 is listed twice`),
 	},
@@ -186,7 +189,7 @@ var ruleCases = map[string][]ruleCase{
 	"AWS cannot terminate control-plane nodes on its own": {
 		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  maxInstanceLifetime: 48h\n", `spec.maxInstanceLifetime: AWS would terminate control-plane nodes by age`),
 		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  maxPrice: \"0.1\"\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
-		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  mixedInstancesPolicy: {onDemandAboveBase: 0}\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
+		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  mixedInstancesPolicy: {onDemandAboveBase: 0}\n", `spec.mixedInstancesPolicy.onDemandAboveBase: AWS may reclaim the control-plane node of group master-a`),
 	},
 	"a group has an image": {
 		replaceCase("  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 3\n", "  manager: Karpenter\n", `spec.image: group nodes names no image, so Karpenter would replace its nodes`),
@@ -203,6 +206,7 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("dedicated=batch:NoSchedule", "dedicated=batch", `spec.taints[0]: "dedicated=batch" is not a taint`),
 	},
 	"instances can be replaced": {
+		inNodesSpec("suspendProcesses: [AzRebalance]", `spec.suspendProcesses[0]: "AzRebalance" is not a scaling process; did you mean AZRebalance?`),
 		inNodesSpec("suspendProcesses: [AZRebalance, Launch]", `spec.suspendProcesses[1]: while Launch is suspended no instance of group nodes can be replaced`),
 	},
 	"only groups without etcd members scale": {
@@ -247,13 +251,13 @@ var ruleCases = map[string][]ruleCase{
 	},
 	"volumes are within the limits of EBS": {
 		replaceCase(etcdMemberA, etcdMemberA+"      volumeType: st1\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: "st1" is not a volume type`),
-		replaceCase(etcdMemberA, etcdMemberA+"      volumeSize: 70000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 70000 GiB is not a valid size for a gp3 volume; use 1 to 65536`),
-		replaceCase(etcdMemberA, etcdMemberA+"      volumeIops: 16000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a gp3 volume of 20 GiB cannot have 16000 IOPS; the limit is 500 per GiB, and 80000 in total`),
-		replaceCase(etcdMemberA, etcdMemberA+"      volumeType: io1\n      volumeIops: 2000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a io1 volume of 20 GiB cannot have 2000 IOPS; the limit is 50 per GiB`),
-		replaceCase(etcdMemberA, etcdMemberA+"      volumeSize: 1000\n      volumeIops: 16000\n      volumeThroughput: 3000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 3000 MiB/s need 12000 IOPS, and no gp3 volume has more than 2000 MiB/s`),
-		replaceCase(etcdMemberA, etcdMemberA+"      volumeThroughput: 1000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 1000 MiB/s need 4000 IOPS`),
-		inNodesSpec("volumes: [{device: /dev/xvdd, size: 100, type: st1}]", `spec.volumes[0].type: 100 GiB is not a valid size for a st1 volume; use 125 to 16384`),
-		inNodesSpec("rootVolumeSize: -1", `spec.rootVolumeType: -1 GiB is not a valid size for a gp3 volume`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeSize: 70000\n", `spec.etcdClusters[0].etcdMembers[0].volumeSize: 70000 GiB is not a valid size for a gp3 volume; use 1 to 65536`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeIops: 16000\n", `spec.etcdClusters[0].etcdMembers[0].volumeIops: a gp3 volume of 20 GiB cannot have 16000 IOPS; the limit is 500 per GiB, and 80000 in total`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeType: io1\n      volumeIops: 2000\n", `spec.etcdClusters[0].etcdMembers[0].volumeIops: a io1 volume of 20 GiB cannot have 2000 IOPS; the limit is 50 per GiB`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeSize: 1000\n      volumeIops: 16000\n      volumeThroughput: 3000\n", `spec.etcdClusters[0].etcdMembers[0].volumeThroughput: 3000 MiB/s need 12000 IOPS, and no gp3 volume has more than 2000 MiB/s`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeThroughput: 1000\n", `spec.etcdClusters[0].etcdMembers[0].volumeThroughput: 1000 MiB/s need 4000 IOPS`),
+		inNodesSpec("volumes: [{device: /dev/xvdd, size: 100, type: st1}]", `spec.volumes[0].size: 100 GiB is not a valid size for a st1 volume; use 125 to 16384`),
+		inNodesSpec("rootVolumeSize: -1", `spec.rootVolumeSize: -1 GiB is not a valid size for a gp3 volume`),
 		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1, type: x}]", `spec.volumes[0].type: "x" is not a volume type`),
 	},
 	"additional volumes have valid, unique device names": {

@@ -20,14 +20,14 @@ var loadBalancerFields = []fieldComparator{
 // placementChanges forbids another scheme, and the loss of a subnet or an address. Different fields of the manifest decide those for
 // the load balancers of the API and of the bastion.
 func placementChanges(want, have topology.LoadBalancer) []FieldChange {
-	typeField := "api.loadBalancer.type"
+	changesScheme := condition.Of(condition.LoadBalancerScheme)
 	losesSubnet := condition.Of(condition.LoadBalancerSubnets)
 	if strings.HasPrefix(want.Name, "bastion.") {
-		typeField = "topology.bastion.loadBalancer.type"
+		changesScheme = condition.Of(condition.BastionScheme)
 		losesSubnet = condition.Of(condition.BastionSubnets)
 	}
 
-	compareScheme := forbidChanges(condition.Of(condition.LoadBalancerScheme, "field", typeField), "internal")
+	compareScheme := forbidChanges(changesScheme, "internal")
 	compareSubnets := classifyField("subnets", forbidRemovals[topology.SubnetMapping](losesSubnet))
 	return append(compareScheme(want, have), compareSubnets(want, have)...)
 }

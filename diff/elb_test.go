@@ -50,7 +50,7 @@ func TestARefusedLoadBalancerNamesTheFieldToEdit(t *testing.T) {
 		"the bastion gets another type": {
 			have:       network("bastion.example.com", "utility-b", false),
 			want:       network("bastion.example.com", "b", true),
-			wantRemedy: "restore topology.bastion.loadBalancer.type",
+			wantRemedy: "add them again with the new type",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -96,6 +96,9 @@ func decideHalt(group input.Group, seen evidence) action.Remediation {
 		"version", group.Version,
 		"why", failure.why,
 	)
+	if failure.rule == ruleLaunchFailed {
+		reason = condition.Of(condition.LaunchHalts, "version", group.Version, "where", seen.where, "why", failure.why)
+	}
 	return action.Remediation{
 		Verb:     action.VerbHalt,
 		Rule:     failure.rule,
@@ -120,6 +123,20 @@ func haltForWorkload(group input.Group) action.Remediation {
 	return action.Remediation{Verb: action.VerbHalt, Rule: "health-regressed", KeepsNodes: true, Reason: reason}
 }
 
+// ruleLaunchFailed halts a group for which Auto Scaling has accepted a template, and then launches no instance from it.
+const ruleLaunchFailed = "launch-failed"
+
+// ExplainRefusal returns AWS's reason if a halt is for a template that it refuses, or from which it launches nothing. It returns "" for
+// any other halt.
+func ExplainRefusal(group input.Group, halt action.Remediation) string {
+	if halt.Rule != ruleLaunchFailed {
+		return group.Refusal
+	}
+
+	why, _ := health.ExplainLaunchFailure(group.Launch.Failure, group.Spec)
+	return why
+}
+
 // A templateFailure says by which rule a new launch template has failed.
 type templateFailure struct {
 	rule  string
@@ -135,7 +152,7 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 	switch {
 	case seen.cannotLaunch && group.Now.After(group.LaunchDeadline()):
 		why, _ := health.ExplainLaunchFailure(group.Launch.Failure, group.Spec)
-		return templateFailure{rule: "launch-failed", why: why, since: group.Launch.Since}, true
+		return templateFailure{rule: ruleLaunchFailed, why: why, since: group.Launch.Since}, true
 
 	case seen.cannotLaunch, seen.isInconclusive:
 		return templateFailure{}, false // the failure may still end by itself

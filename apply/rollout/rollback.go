@@ -211,10 +211,16 @@ func reportWhileHalted(group input.Group, where, state string) action.Remediatio
 // that cause, to fit into a commit status.
 func describeHalt(group input.Group, where string) condition.Long {
 	halt := group.Marks.Halt
-	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s",
-		where, printable.Duration(group.ReadyLimit()), halt.Version)
-	if halt.Refused == halt.Version && halt.Refused != "" {
+
+	var summary string
+	switch {
+	case halt.Refused == halt.Version && halt.Refused != "":
 		summary = fmt.Sprintf("halted: AWS refuses template version %s for %s", halt.Version, where)
+	case halt.Instance == "": // a time limit would send the reader to the logs of a node that does not exist
+		summary = fmt.Sprintf("halted: %s got no working instance from template version %s", where, halt.Version)
+	default:
+		summary = fmt.Sprintf("halted: %s did not recover within %s with template version %s",
+			where, printable.Duration(group.ReadyLimit()), halt.Version)
 	}
 
 	if cause := group.Health.HaltCause; cause.Whole != "" {

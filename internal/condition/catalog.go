@@ -17,6 +17,9 @@ type message struct {
 	reason string
 	// remedy says what to do, and may have parameters. It is required if the actor is a person.
 	remedy string
+	// goal says how to get what a refused change was for, where the remedy only takes the change back. It follows the remedy, except
+	// where space is limited.
+	goal string
 	// shortRemedy, if set, replaces the remedy where space is limited; see [Condition.Shorten].
 	shortRemedy string
 	// safeRemedy replaces a remedy that suggests terminating a control-plane instance, while etcd cannot spare that.
@@ -47,4 +50,12 @@ func (c Code) define(id MessageID, m message) MessageID {
 	m.code = c
 	messages[id] = m
 	return id
+}
+
+// wholeRemedy returns the remedy with the way to the goal.
+func (m message) wholeRemedy() string {
+	if m.goal == "" {
+		return m.remedy
+	}
+	return m.remedy + "; " + m.goal
 }

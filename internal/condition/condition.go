@@ -244,7 +244,12 @@ func (c Condition) WithRemedy() string {
 
 // Shorten returns a copy in which the remedy and each [Long] parameter are replaced by their short forms.
 func (c Condition) Shorten() Condition {
-	c.JudgedRemedy = cmp.Or(c.JudgedRemedy, messages[c.MessageID].shortRemedy)
+	template := messages[c.MessageID]
+	c.JudgedRemedy = cmp.Or(c.JudgedRemedy, template.shortRemedy)
+	if template.goal != "" {
+		c.JudgedRemedy = cmp.Or(c.JudgedRemedy, template.remedy)
+	}
+
 	c.Args = maps.Clone(c.Args)
 	for name, value := range c.Args {
 		if long, ok := value.(Long); ok {
@@ -256,7 +261,7 @@ func (c Condition) Shorten() Condition {
 
 // expand replaces {do} in text by the remedy, and then each {parameter} by its value.
 func (c Condition) expand(text string) string {
-	remedy := cmp.Or(c.JudgedRemedy, messages[c.MessageID].remedy)
+	remedy := cmp.Or(c.JudgedRemedy, messages[c.MessageID].wholeRemedy())
 	text = strings.Replace(text, "{do}", remedy, 1)
 
 	var pairs []string

@@ -65,7 +65,7 @@ func TestMessageForAPersonEndsWithRemedy(t *testing.T) {
 		if !def.actor.IsPerson() || def.text == "{why}" {
 			continue
 		}
-		if got := Of(id).WithRemedy(); !strings.HasSuffix(got, def.remedy) {
+		if got := Of(id).WithRemedy(); !strings.HasSuffix(got, def.wholeRemedy()) {
 			t.Errorf("%s: WithRemedy = %q, want it to end with the remedy", id, got)
 		}
 	}

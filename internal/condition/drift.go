@@ -11,8 +11,8 @@ var (
 		text:        "changed in AWS{by}: {fields}; {do}",
 		remedy:      "{keep}; to undo {scope}, set quorate.dev/confirm: {confirm}",
 		shortRemedy: "commit it, or set quorate.dev/confirm: {confirm}",
-		explanation: "AWS was changed outside Quorate, and quorate.dev/drift is set to report, or the correction would leave " +
-			"fewer workers. To keep the change, add it to the manifest. To undo it, confirm the ID in the message.",
+		explanation: "AWS was changed outside Quorate, and quorate.dev/drift is set to report, or the correction would end " +
+			"workers. To keep the change, add it to the manifest. To undo it, confirm the ID in the message.",
 	})
 
 	DriftConflict = CodeDriftBlocked.define("DriftConflict", message{

@@ -127,7 +127,7 @@ func TestEveryMessageHasAnExample(t *testing.T) {
 
 	for id, args := range all {
 		for name := range args {
-			if !strings.Contains(messages[id].text+messages[id].remedy, "{"+name+"}") {
+			if !strings.Contains(messages[id].text+messages[id].wholeRemedy(), "{"+name+"}") {
 				t.Errorf("%s has no parameter %s: remove it from testdata/examples.json", id, name)
 			}
 		}

@@ -11,6 +11,7 @@ var (
 		actor:       Author,
 		text:        "AWS cannot move {what} to another VPC; {do}",
 		remedy:      "restore networkID in the Cluster",
+		goal:        "to use another VPC, create a second cluster there, and move the workloads",
 		explanation: "The VPC of this resource is fixed when it is created.",
 	})
 
@@ -18,6 +19,7 @@ var (
 		actor:       Author,
 		text:        "without the load balancer, the API's DNS name would not resolve until the instances are replaced; {do}",
 		remedy:      "restore api.loadBalancer",
+		goal:        "to close the API to the internet, narrow kubernetesApiAccess, or create a second cluster without a load balancer",
 		explanation: "The Kubernetes API would be unreachable.",
 	})
 
@@ -26,6 +28,7 @@ var (
 		text:  "the bastion's load balancer would leave one of its subnets, whose address clients may use; {do}",
 		remedy: "keep that subnet, its type and the control plane's subnets, and give a new subnet in its zone the same type and a " +
 			"name that sorts later",
+		goal: "to move the bastion, remove it in one commit, and add it again in the next",
 		explanation: "No field lists the subnets of this load balancer. kops chooses one in each zone: by type, then one of the " +
 			"control plane, and then by name.",
 	})
@@ -35,6 +38,7 @@ var (
 		text:  "the API uses a network load balancer, and kops has deprecated Classic ones; {do}",
 		remedy: "restore api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete " +
 			"the network load balancer by hand)",
+		goal:        "to have a Classic one all the same, create a second cluster",
 		explanation: "A cluster cannot migrate back to a Classic load balancer.",
 	})
 
@@ -42,6 +46,7 @@ var (
 		actor:  Author,
 		text:   "AWS cannot change it on a Classic load balancer without closing the port; {do}",
 		remedy: "restore api.loadBalancer.{field}",
+		goal:   "to change it, also set api.loadBalancer.class: Network, which takes a cluster with a hosted zone",
 		explanation: "API clients would lose their connections. A cluster with a hosted zone can migrate to a network load balancer " +
 			"instead, with api.loadBalancer.class: Network.",
 	})
@@ -51,6 +56,8 @@ var (
 		text: "without DNS, clients and nodes reach the API at the Classic load balancer's address, which a network load " +
 			"balancer cannot take over; {do}",
 		remedy: "restore api.loadBalancer.class and topology.dns",
+		goal: "to migrate, change the class while the cluster has a hosted zone, or else do it with kops and import the cluster " +
+			"again",
 		explanation: "Clients and nodes would keep using the old address. A cluster with a hosted zone can migrate first, and give up " +
 			"its DNS records afterwards. Migrate a gossip cluster with kops, and import it again.",
 	})
@@ -59,6 +66,7 @@ var (
 		actor:       Author,
 		text:        "running pods would keep resolving names under {old}, and fail; {do}",
 		remedy:      "set clusterDNSDomain: {old}",
+		goal:        "to use another domain, create a second cluster, and move the workloads",
 		explanation: "Cluster DNS serves only one domain.",
 	})
 
@@ -67,6 +75,7 @@ var (
 		text: "an etcd volume cannot leave its zone, so a control-plane group moves only if its member can be replaced, which " +
 			"takes three members; {do}",
 		remedy:      "restore subnets in its InstanceGroup",
+		goal:        "to move it, first grow the control plane to three nodes",
 		explanation: "An EBS volume is tied to its availability zone. See docs/how-to/replace-an-etcd-member.md.",
 	})
 
@@ -74,6 +83,7 @@ var (
 		actor:  Author,
 		text:   "with a different backup store, etcd-manager would initialize etcd {etcd} as a new, empty cluster; {do}",
 		remedy: "set backups.backupStore: {old} for {etcd} in etcdClusters",
+		goal:   "to have the backups elsewhere too, let S3 replicate that folder",
 		explanation: "etcd-manager recognizes an existing etcd cluster by a file in the backup store. Without that file, the cluster's " +
 			"data would be lost.",
 	})
@@ -82,6 +92,7 @@ var (
 		actor:       Author,
 		text:        "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first; {do}",
 		remedy:      "remove {etcd} from etcdClusters: an etcd cluster cannot be added to a running cluster",
+		goal:        "to have it, create a second cluster, and move the workloads",
 		explanation: "The first control-plane node would never become healthy.",
 	})
 
@@ -89,6 +100,7 @@ var (
 		actor:       Author,
 		text:        "the control-plane nodes keep data in etcd {etcd}, which would be lost; {do}",
 		remedy:      "restore {etcd} in etcdClusters",
+		goal:        "to do without it, create a second cluster, and move the workloads",
 		explanation: "The data is stored nowhere else.",
 	})
 
@@ -96,6 +108,7 @@ var (
 		actor:  Author,
 		text:   "etcd member {member} cannot be renamed, because its volume is tagged with that name; {do}",
 		remedy: "restore name: {member} in etcdMembers",
+		goal:   "to move one of three or more members, change only its instanceGroup",
 		explanation: "With a different name, its instance would wait for a volume that does not exist. One of three or more members " +
 			"can move to another zone or instance group under its old name.",
 	})
@@ -103,7 +116,8 @@ var (
 	EtcdScaleDown = CodeChangeForbidden.define("EtcdScaleDown", message{
 		actor:       Author,
 		text:        "etcd-manager removes members at random when their number is reduced, which can lose quorum; {do}",
-		remedy:      "restore the InstanceGroup and its entries in etcdMembers (https://github.com/quorate/quorate/blob/main/docs/how-to/replace-an-etcd-member.md#fewer-control-plane-nodes)",
+		remedy:      "restore the InstanceGroup and its entries in etcdMembers",
+		goal:        "to run fewer members, follow https://github.com/quorate/quorate/blob/main/docs/how-to/replace-an-etcd-member.md#fewer-control-plane-nodes",
 		explanation: "Reducing the number of control-plane nodes is a manual procedure.",
 	})
 
@@ -118,14 +132,16 @@ var (
 		actor:       Author,
 		text:        "Kubernetes cannot be downgraded from {from} to {to}; {do}",
 		remedy:      "set kubernetesVersion back to {from}",
+		goal:        "to run {to}, create a second cluster, and move the workloads",
 		explanation: "An older API server may be unable to read what a newer one stored. See the Kubernetes version skew policy.",
 	})
 
 	LoadBalancerScheme = CodeChangeForbidden.define("LoadBalancerScheme", message{
-		actor: Author,
-		text:  "AWS cannot change the scheme of a load balancer, or create a second one with the same name; {do}",
-		remedy: "restore {field} (you can create a second load balancer yourself, and list its target group in the groups' " +
-			"externalLoadBalancers)",
+		actor:  Author,
+		text:   "AWS cannot change the scheme of a load balancer, or create a second one with the same name; {do}",
+		remedy: "restore api.loadBalancer.type",
+		goal: "to have the other scheme too, create a second load balancer yourself, and list its target group in the groups' " +
+			"externalLoadBalancers",
 		explanation: "An internal load balancer cannot be made public, nor a public one internal.",
 	})
 
@@ -134,6 +150,8 @@ var (
 		text:  "the API's load balancer would leave one of its subnets or change its address there, which clients may use; {do}",
 		remedy: "keep the subnets that it has now, and list them in api.loadBalancer.subnets, each with the privateIPv4Address or " +
 			"allocationId that it had, if any",
+		goal: "to serve the API from other subnets, create a second load balancer yourself, and list its target group in the " +
+			"groups' externalLoadBalancers",
 		explanation: "Without api.loadBalancer.subnets, kops chooses one subnet in each zone, and may prefer one that was just added.",
 	})
 
@@ -141,6 +159,7 @@ var (
 		actor:       Author,
 		text:        "{volume} cannot be replaced, because etcd has fewer than three members; {do}",
 		remedy:      "remove it from quorate.dev/replace-volume; if its data is damaged, restore a backup (https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md)",
+		goal:        "to replace it, first grow the control plane to three nodes",
 		explanation: "A member with a new volume copies its data from the other members, which must keep quorum without it.",
 	})
 
@@ -153,9 +172,11 @@ var (
 	})
 
 	OIDCProviderInUse = CodeChangeForbidden.define("OIDCProviderInUse", message{
-		actor:       Author,
-		text:        "IAM roles of service accounts still trust this OIDC provider; {do}",
-		remedy:      "set serviceAccountIssuerDiscovery.enableAWSOIDCProvider: true",
+		actor:  Author,
+		text:   "IAM roles of service accounts still trust this OIDC provider; {do}",
+		remedy: "set serviceAccountIssuerDiscovery.enableAWSOIDCProvider: true",
+		goal: "to do without the provider, also remove serviceAccountExternalPermissions and " +
+			"useServiceAccountExternalPermissions from iam",
 		explanation: "Pods that use these roles would get no AWS credentials.",
 	})
 
@@ -163,6 +184,7 @@ var (
 		actor:       Author,
 		text:        "nodes keep their pod CIDRs, and kube-controller-manager fails if one is outside the new range; {do}",
 		remedy:      "set podCIDR: {old}",
+		goal:        "to get more addresses, widen it within nonMasqueradeCIDR, and for any other range, create a second cluster",
 		explanation: "The pod CIDR can only be expanded, and must stay within nonMasqueradeCIDR.",
 	})
 
@@ -170,6 +192,7 @@ var (
 		actor:  Author,
 		text:   "the cluster's keys or secrets are in {old}, and moving them would generate new ones; {do}",
 		remedy: "set {field}: {old}",
+		goal:   "to keep them elsewhere, create a second cluster, and move the workloads",
 		explanation: "The manifest changes keyStore or secretStore. Instances with the new keys and instances with the old ones would " +
 			"not trust each other.",
 	})
@@ -178,6 +201,7 @@ var (
 		actor:       Author,
 		text:        "existing Services keep their IPs, so new nodes would use the wrong address for cluster DNS; {do}",
 		remedy:      "set serviceClusterIPRange: {old}",
+		goal:        "to get more addresses, widen it from the same first address, and for any other range, create a second cluster",
 		explanation: "The service CIDR can only be expanded, and must keep its first address.",
 	})
 
@@ -185,6 +209,7 @@ var (
 		actor:       Author,
 		text:        "AWS would replace this control-plane node without checking etcd quorum; {do}",
 		remedy:      "restore onDemandBase and onDemandAboveBase in its mixedInstancesPolicy, or remove that policy",
+		goal:        "to change how the node is paid for, set or remove maxPrice in a group without that policy",
 		explanation: "Auto Scaling replaces running instances until the group has the requested share of spot instances.",
 	})
 
@@ -199,6 +224,8 @@ var (
 		actor:  Author,
 		text:   "AWS cannot change it on a subnet; {do}",
 		remedy: "restore its {field} in subnets",
+		goal: "to use another, add a subnet with a new name and a free range, move the groups there, and keep the old one if a " +
+			"load balancer is in it",
 		explanation: "The zone and the ranges of a subnet are fixed when it is created. You can add a subnet with a new name, and " +
 			"move workers to it. The old one must stay if a load balancer of the cluster is in it.",
 	})
@@ -208,6 +235,7 @@ var (
 		text: "AWS cannot change it on a volume, and an etcd volume is never replaced in a cluster of fewer than three members, " +
 			"or to remove encryption; {do}",
 		remedy:      "restore {field} in etcdMembers",
+		goal:        "to change anything but the removal of encryption, first grow the control plane to three nodes",
 		explanation: "A member with a new volume copies its data from the other etcd members. See docs/how-to/replace-an-etcd-member.md.",
 	})
 
@@ -215,6 +243,8 @@ var (
 		actor:  Author,
 		text:   "AWS cannot shrink a volume; {do}",
 		remedy: "set volumeSize in etcdMembers to at least the volume's current size",
+		goal: "to get a smaller one, have three or more members, and list a volume that was enlarged outside Git in " +
+			"quorate.dev/replace-volume",
 		explanation: "EBS volumes can only grow. With three or more etcd members, Quorate replaces the volume instead. If the volume " +
 			"was enlarged outside Git, you must also list its ID in quorate.dev/replace-volume.",
 	})
@@ -223,6 +253,7 @@ var (
 		actor:       Author,
 		text:        "the data of etcd {etcd} does not fit on a volume of {size} GiB; {do}",
 		remedy:      "set volumeSize in etcdMembers to at least {least}",
+		goal:        "to go lower, first delete data from etcd, and let it be defragmented",
 		explanation: "An etcd member needs space for two copies of its database, and for its write-ahead log.",
 	})
 
@@ -230,6 +261,7 @@ var (
 		actor:  Author,
 		text:   "AWS cannot change the CIDR of a VPC; {do}",
 		remedy: "restore networkCIDR",
+		goal:   "to get more addresses, list a range that does not overlap it in additionalNetworkCIDRs",
 		explanation: "The primary CIDR of a VPC is fixed when it is created. For more addresses, list a range that does not overlap " +
 			"it in additionalNetworkCIDRs.",
 	})
@@ -238,6 +270,8 @@ var (
 		actor:  Author,
 		text:   "workers would connect to port 443 of the load balancer, where sslCertificate blocks their client certificates; {do}",
 		remedy: "remove sslCertificate and sslPolicy from api.loadBalancer",
+		goal: "to serve that certificate, create a second load balancer yourself, and list its target group in the groups' " +
+			"externalLoadBalancers",
 		explanation: "Workers use the load balancer with useForInternalApi, and in a cluster without a hosted zone. They cannot use " +
 			"port 8443.",
 	})
@@ -255,11 +289,21 @@ var (
 		explanation: "See the Kubernetes version skew policy.",
 	})
 
+	BastionScheme = CodeChangeNeedsSteps.define("BastionScheme", message{
+		actor: Author,
+		text:  "AWS cannot change the scheme of the bastion's load balancer, or create a second one with the same name; {do}",
+		remedy: "remove topology.bastion and the bastion's InstanceGroup in one commit, and add them again with the new type " +
+			"once that is applied",
+		shortRemedy: "remove the bastion in one commit, and add it again in the next",
+		explanation: "No node depends on the bastion, so only SSH is interrupted. Its load balancer gets a new address.",
+	})
+
 	EtcdVersionSkips = CodeChangeNeedsSteps.define("EtcdVersionSkips", message{
 		actor: Author,
 		text: "etcd-manager can roll only to the next minor version; for any other it stops all members of etcd {etcd} and " +
 			"restores a backup; {do}",
 		remedy: "set version: {old} for {etcd} in etcdClusters",
+		goal:   "to upgrade, raise it by one minor version in each commit, and for an older etcd, create a second cluster",
 		explanation: "The Kubernetes API would be down during the restore. Upgrade one minor version at a time, as far as kops " +
 			"supports.",
 	})
@@ -291,6 +335,8 @@ var (
 		actor:  Author,
 		text:   "it needs addresses of {other}, which is removed only at the end of the plan; {do}",
 		remedy: "choose a free range",
+		goal: "to reuse this one, remove {other} in one commit, if the cluster can run without it, and use the range in the " +
+			"next",
 		explanation: "Quorate creates new resources before it deletes old ones, and AWS does not allow overlapping CIDRs. If the " +
 			"cluster can run without the old range, you can remove it in one commit and reuse it in the next.",
 	})
@@ -360,6 +406,16 @@ var (
 			"replaced; {do}",
 		remedy:      "revert the change, or update the record by hand during the rollout and set quorate.dev/confirm: {confirm}",
 		explanation: "Workers find the API servers by this record, which dns-controller updates. See docs/reference/change-effects.md.",
+	})
+
+	InternetWouldBeLost = CodeRiskUnconfirmed.define("InternetWouldBeLost", message{
+		actor: Author,
+		text:  "a new node of {groups} would have no way to the internet, and could not download Kubernetes; {do}",
+		remedy: "keep its public address, use a Private subnet, or set egressProxy or mirrors under assets; " +
+			"if it needs none of these, set quorate.dev/confirm: {confirm}",
+		shortRemedy: "keep its way out, or set quorate.dev/confirm: {confirm}",
+		explanation: "An internet gateway serves only instances with a public address. A control-plane node is terminated before " +
+			"its successor is launched, so one that cannot boot costs an etcd member.",
 	})
 
 	VolumesStranded = CodeRiskUnconfirmed.define("VolumesStranded", message{

@@ -43,3 +43,28 @@ func TestEachRemedyThatRevertsHasOneThatDoesNot(t *testing.T) {
 		}
 	}
 }
+
+func TestEachForbiddenChangeSaysHowToReachItsGoal(t *testing.T) {
+	exempt := map[MessageID]string{
+		EtcdVolumeReassigned: "no commit has asked for it",
+		MembersMoveTogether:  "its remedy moves the members",
+		StopOverridden:       "its remedy lets the cluster stop",
+	}
+
+	for _, id := range messagesOf(CodeChangeForbidden) {
+		if messages[id].goal == "" && exempt[id] == "" {
+			t.Errorf("%s only says how to take the change back: give it a goal", id)
+		}
+	}
+}
+
+func TestTheGoalIsLeftOutWhereSpaceIsLimited(t *testing.T) {
+	refusal := Of(VPCRangeImmutable)
+
+	if got := refusal.Remedy(); !strings.HasPrefix(got, "restore networkCIDR; to get more addresses, ") {
+		t.Errorf("remedy = %q, want the way back, and then the way to the goal", got)
+	}
+	if got := refusal.Shorten().Remedy(); got != "restore networkCIDR" {
+		t.Errorf("short remedy = %q, want only the way back", got)
+	}
+}

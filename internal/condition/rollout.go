@@ -248,6 +248,12 @@ var (
 		explanation:   "The group returns to the last launch template version that worked.",
 	})
 
+	LaunchHalts = CodeRollingBack.define("LaunchHalts", message{
+		actor:       Service,
+		text:        "AWS launches no instance of template version {version} for {where}: {why}; the rollout halts",
+		explanation: "Auto Scaling has tried until the time limit. The group rolls back to the last launch template version that worked.",
+	})
+
 	RollHalts = CodeRollingBack.define("RollHalts", message{
 		actor:       Service,
 		text:        "{where} did not recover within {limit} with template version {version}: {why}; the rollout halts",

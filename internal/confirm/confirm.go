@@ -24,7 +24,7 @@ type Action string
 const (
 	FirstPlan       Action = "plan"       // apply a disruptive first plan to a cluster that kops created
 	Preflight       Action = "preflight"  // apply a plan that fails the checks made before an apply
-	SwitchNetwork   Action = "network"    // change the network plugin, or its datapath
+	SwitchNetwork   Action = "network"    // change the network plugin or its datapath, or cut nodes off
 	DropKey         Action = "encryption" // take an encryption key from the API servers
 	GiveUpLost      Action = "lost"       // create an empty etcd volume or a new VPC in place of a lost one
 	CorrectDrift    Action = "drift"      // overwrite drift that is only reported

@@ -124,7 +124,10 @@ func TestTemplateThatFailsToLaunchHaltsAtTheFirstZone(t *testing.T) {
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantReported("us-east-1a did not recover within 15 min with template version 2…Unsupported: us-east-1a has no t3.medium")
+		n.wantReported("halted: the control plane in us-east-1a got no working instance from template version 2: Unsupported: us-east-1a has no t3.medium")
+		if n.hasReported("did not recover") {
+			t.Error("a launch that AWS refused is reported as a node that did not recover")
+		}
 		n.wantQuorum()
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
@@ -32,7 +33,7 @@ type refusalCase struct {
 	edit    string
 	message condition.MessageID
 	remedy  string
-	// follow has the manifests of the commits that follow the remedy. It is empty if the remedy only restores the cluster's.
+	// follow has the manifests of the commits that follow the remedy, or its way to the goal.
 	follow []string
 	// followInAWS, if set, is what the remedy asks for outside Git.
 	followInAWS func(*testing.T, *sim)
@@ -61,8 +62,8 @@ func (test refusalCase) run(t *testing.T) {
 	if i < 0 {
 		t.Fatalf("the edit is refused for %v, want %s", refusals, test.message)
 	}
-	if got := refusals[i].Remedy(); got != test.remedy {
-		t.Errorf("remedy = %q, want %q", got, test.remedy)
+	if got, _, _ := strings.Cut(refusals[i].Remedy(), "; to "); got != test.remedy {
+		t.Errorf("remedy = %q, want %q before the way to the goal", got, test.remedy)
 	}
 
 	if test.deadEnd != "" {
@@ -85,6 +86,32 @@ func (test refusalCase) run(t *testing.T) {
 		if refusals := listRefusals(t, sim, manifest); len(refusals) > 0 {
 			t.Errorf("commit %d of the remedy is refused for %v", i+1, refusals)
 		}
+	}
+}
+
+func TestWhatTheManifestsShowToBeWrongIsRefused(t *testing.T) {
+	t.Parallel()
+	single := withSingleControlPlaneNode(edited(small, "cilium: {}", "calico: {}", "v1.34.2", "v1.36.1"))
+
+	for name, test := range map[string]struct{ edit, want string }{
+		"a minor version above that of kops": {
+			edit: edited(single, "v1.36.1", "v1.37.0"),
+			want: "does not support Kubernetes 1.37",
+		},
+		"a control plane without a way to the internet": {
+			edit: edited(single, "  maxSize: 1\n", "  maxSize: 1\n  associatePublicIp: false\n"),
+			want: "set quorate.dev/confirm: network-",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				refusals := listRefusals(t, newBareSimWithCluster(t, single), test.edit)
+				if len(refusals) != 1 || !strings.Contains(refusals[0].String(), test.want) {
+					t.Errorf("refusals = %v, want one with %q", refusals, test.want)
+				}
+			})
+		})
 	}
 }
 
@@ -141,6 +168,8 @@ func listRefusalCases() []refusalCase {
 	gossip := withGossip(single)
 	noBalancer := edited(single, "    loadBalancer:\n"+class+"      type: Public\n", "    dns: {}\n")
 	bastion := withBalancer(withSingleControlPlaneNode(edited(withBastion(), "cilium: {}", "calico: {}")), pinned)
+	internalBastion := edited(withSubnetEntry(bastion, "name: inner, cidr: 172.20.128.0/24, type: Private, egress: External"),
+		"bastion: {}", "bastion: {loadBalancer: {type: Internal}}")
 	const laterSubnet = "name: us-east-1a2, cidr: 172.20.128.0/19, type: Public"
 	earlySubnet := withSubnetEntry(single, "name: early, cidr: 172.20.128.0/19, type: Utility")
 	withoutZoneC := edited(single, subnetC, "", "  - us-east-1c\n", "")
@@ -173,6 +202,20 @@ func listRefusalCases() []refusalCase {
 		remedy:  "restore api.loadBalancer.type",
 		deadEnd: withInternalAPI(gossip),
 	}, {
+		name:    "a Classic load balancer gets another type by its migration",
+		cluster: withClassic(single),
+		edit:    withInternalAPI(withClassic(single)),
+		message: condition.ClassicImmutable,
+		remedy:  "restore api.loadBalancer.type",
+		follow:  []string{withInternalAPI(single)},
+	}, {
+		name:    "a bastion becomes internal in two commits",
+		cluster: bastion,
+		edit:    internalBastion,
+		message: condition.BastionScheme,
+		remedy:  "remove topology.bastion and the bastion's InstanceGroup in one commit, and add them again with the new type once that is applied",
+		follow:  []string{withBalancer(single, pinned), internalBastion},
+	}, {
 		name:    "a gossip cluster cannot get DNS records",
 		cluster: withClassic(gossip),
 		edit:    gossip,
@@ -192,6 +235,7 @@ func listRefusalCases() []refusalCase {
 		edit:    edited(single, "172.20.96.0/19", "172.20.128.0/19"),
 		message: condition.SubnetImmutable,
 		remedy:  "restore its cidr in subnets",
+		follow:  []string{edited(withSubnetEntry(withBalancer(single, pinned), laterSubnet), "  - us-east-1a\n  - us-east-1b\n", "  - us-east-1a2\n  - us-east-1b\n")},
 		deadEnd: edited(single, "172.20.96.0/19", "172.20.128.0/19", "- name: us-east-1c", "- name: us-east-1c2", "- us-east-1c\n", "- us-east-1c2\n"),
 	}, {
 		name:    "the API's load balancer stays out of a new subnet",
@@ -237,6 +281,7 @@ func listRefusalCases() []refusalCase {
 		edit:    edited(single, "172.20.0.0/16", "172.20.0.0/17"),
 		message: condition.VPCRangeImmutable,
 		remedy:  "restore networkCIDR",
+		follow:  []string{withSpec(single, "additionalNetworkCIDRs: [172.21.0.0/16]")},
 		deadEnd: withSpec(single, "additionalNetworkCIDRs: [172.20.0.0/17]"),
 	}, {
 		name:    "the pod range cannot outgrow nonMasqueradeCIDR",
@@ -489,4 +534,21 @@ func newBareSimWithCluster(t *testing.T, manifest string) *sim {
 		t.Fatal(err)
 	}
 	return sim
+}
+
+func TestAControlPlaneGivesUpTheInternetWithAConfirmation(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		manifest := edited(small, "  maxSize: 1\n", "  maxSize: 1\n  associatePublicIp: false\n")
+
+		n.commitManifest(manifest, "no public addresses")
+		id := n.awaitRequest(confirm.SwitchNetwork)
+		n.reconcileForMinutes(5)
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+
+		n.commitManifest(withConfirmation(manifest, id), "confirm")
+		n.until("the control plane has rolled", 3*time.Hour, n.isConverged)
+		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
+	})
 }

@@ -284,7 +284,8 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 	d.refuseUnexpectedKops()
 	d.refuseUpgrade(policy.Blocked)
 	d.checkStop(policy.Blocked)
-	d.checkTags()
+	d.addProblems(d.Cluster.CheckTags(d.State.Topology))
+	d.addProblems(d.manifests.CheckKubernetesSupport(d.Cluster.RenderedBy, d.State.Topology, d.State.Instances))
 	for _, unmet := range d.State.UnmetPrerequisites {
 		d.Plan.Refuse(unmet.Ref, unmet.Reason)
 	}
@@ -342,10 +343,10 @@ func refuseProblems(plan *diff.Plan, problems []desired.Problem) {
 	}
 }
 
-// checkTags refuses the new tags that one of their readers would refuse, and warns of those that the cluster already runs with.
-func (d *draft) checkTags() {
+// addProblems refuses the plan for each error in the manifests, and adds the warnings to it.
+func (d *draft) addProblems(problems []desired.Problem) {
 	var refused []desired.Problem
-	for _, problem := range d.Cluster.CheckTags(d.State.Topology) {
+	for _, problem := range problems {
 		if problem.Severity == desired.Error {
 			refused = append(refused, problem)
 		} else {

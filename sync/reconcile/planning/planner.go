@@ -217,6 +217,7 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 		return err
 	}
 	planned.keepHaltedTemplates()
+	planned.confirmInternetLoss()
 	planned.noteChangedSecrets()
 	if err := p.planRotation(ctx, planned); err != nil {
 		return err
