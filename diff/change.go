@@ -69,8 +69,8 @@ type Change struct {
 	OutdatedLabels []string `json:"-"`
 	// Disrupted is how many instances Karpenter replaces or removes by itself, once this change has written its addon.
 	Disrupted int
-	// ReplacedByAWS is how many instances Auto Scaling replaces by itself, to meet the group's new share of Spot Instances.
-	ReplacedByAWS int `json:"-"`
+	// Terminations are the ways in which Auto Scaling ends instances by itself after the change of a group or a scaling policy.
+	Terminations []Termination `json:"-"`
 
 	// Revokes is set on the deletion of a security group rule that only revokes outside access: no node needs the rule, and no
 	// client needs it while moving to another endpoint. Quorate applies such a deletion without waiting for instances to be

@@ -87,9 +87,9 @@ func (c Change) WithOnlyParts(parts []string) Change {
 		only.Relabeled = c.Relabeled
 		only.OutdatedLabels = c.OutdatedLabels
 	}
-	if only.Has("mixed") {
-		only.ReplacedByAWS = c.ReplacedByAWS
-	}
+	only.Terminations = slices.DeleteFunc(slices.Clone(c.Terminations), func(t Termination) bool {
+		return t.Field != "" && !only.Has(t.Field)
+	})
 
 	only.UpdateEffect()
 	return only

@@ -53,6 +53,9 @@ type Policy struct {
 	InRollout map[topology.Ref]bool
 	// Extra counts the instances that each group has beyond its size because of a surge.
 	Extra map[topology.Ref]int
+	// Capacities has the desired capacity of each group. UsesBalancerHealth holds the groups with ELB health checks.
+	Capacities         map[topology.Ref]int  `json:"-"`
+	UsesBalancerHealth map[topology.Ref]bool `json:"-"`
 	// Drifted holds the IDs of the instances that Karpenter has found to differ from their node pool.
 	Drifted map[string]bool
 	// Usefulness ranks instances by ID. A scale-down takes those with the lowest rank first. One that does not serve has zero or less.

@@ -199,7 +199,7 @@ func (p Plan) listRisks(c Change, hasControlPlane bool) []Risk {
 	if c.changesInPlace() {
 		risks = append(risks, RiskInPlace)
 	}
-	if c.terminatesWorkers() || p.letsAWSTerminate(c) {
+	if c.terminatesWorkers() || (p.letsAWSTerminate(c) && !c.hostsEtcdMember()) {
 		risks = append(risks, RiskRolling)
 	}
 	if c.affectsQuorum(hasControlPlane) {
@@ -262,7 +262,7 @@ func (c Change) affectsQuorum(hasControlPlane bool) bool {
 	case Create:
 		return hasControlPlane && c.hostsEtcdMember()
 	case InPlace:
-		return c.Stops() && c.hostsEtcdMember()
+		return (c.Stops() || c.LetsAWSTerminate()) && c.hostsEtcdMember()
 	default:
 		return c.hostsEtcdMember() || c.RestoresEtcd()
 	}
@@ -270,20 +270,13 @@ func (c Change) affectsQuorum(hasControlPlane bool) bool {
 
 func (c Change) hostsEtcdMember() bool { return HostsEtcdMember(c.Want) || HostsEtcdMember(c.Have) }
 
-// letsAWSTerminate reports whether c gives an existing group a scaling policy, a shorter instance lifetime or another share of Spot
-// Instances. AWS may then terminate its instances.
+// letsAWSTerminate is like [Change.LetsAWSTerminate], and also true for a scaling policy or a shorter instance lifetime that can only
+// end the later instances of an existing group.
 func (p Plan) letsAWSTerminate(c Change) bool {
-	var group topology.Ref
-	switch want := c.Want.(type) {
-	case topology.ScalingPolicy:
-		group = want.Group
-	case topology.AutoScalingGroup:
-		changesShare := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Is(condition.SpotShareChanged) })
-		if c.ShortensLifetime() || changesShare {
-			group = c.Ref
-		}
+	if policy, isPolicy := c.Want.(topology.ScalingPolicy); isPolicy {
+		return p.Change(policy.Group).Effect != Create
 	}
-	return !group.IsZero() && p.Change(group).Effect != Create
+	return c.LetsAWSTerminate() || (c.Effect != Create && c.ShortensLifetime())
 }
 
 // hasExistingControlPlane infers from the changes whether the cluster already has a control plane. There are two signs. An

@@ -44,7 +44,7 @@ func findLostSettings(in diff.Input, plan diff.Plan, group topology.AutoScalingG
 	ids := map[string][]string{} // by setting
 	for _, instance := range topology.ActiveInstances(group.Ref(), in.Instances) {
 		hasLostSpot := instance.Spot && !launchesSpot
-		isLeftToAWS := hasLostSpot && change.ReplacedByAWS > 0
+		isLeftToAWS := hasLostSpot && change.CountSpotReplacements() > 0
 
 		var setting string
 		switch {

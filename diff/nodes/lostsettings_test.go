@@ -108,8 +108,8 @@ func TestNodesThatKeepALostSettingAreCounted(t *testing.T) {
 			if change.Effect != tc.wantEffect {
 				t.Errorf("effect = %s, want %s", change.Effect, tc.wantEffect)
 			}
-			if change.ReplacedByAWS != tc.wantReplacedByAWS {
-				t.Errorf("AWS replaces %d instances, want %d", change.ReplacedByAWS, tc.wantReplacedByAWS)
+			if change.CountSpotReplacements() != tc.wantReplacedByAWS {
+				t.Errorf("AWS replaces %d instances, want %d", change.CountSpotReplacements(), tc.wantReplacedByAWS)
 			}
 
 			var settings []string

@@ -173,33 +173,6 @@ func falseFirst(a, b bool) int {
 	return 1
 }
 
-// CheckSpotShare warns of a mixed instances policy that changes how many of the running instances are on-demand. Auto Scaling then
-// replaces instances itself (see the API reference of UpdateAutoScalingGroup). For the control plane, that is forbidden.
-func CheckSpotShare(plan *diff.Plan, c *diff.Change, instances []topology.Instance) {
-	want, _ := c.Want.(topology.AutoScalingGroup)
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	field := c.Field("mixed")
-	if field == nil || want.Mixed.IsZero() {
-		return
-	}
-
-	running := len(topology.ActiveInstances(want.Ref(), instances))
-	moreOnDemand := want.Mixed.OnDemandCount(running) - have.Mixed.OnDemandCount(running)
-	if moreOnDemand == 0 {
-		return
-	}
-
-	if want.Role == topology.ControlPlane {
-		field.Refuse(condition.Of(condition.SpotControlPlane))
-		c.UpdateEffect()
-		return
-	}
-
-	c.ReplacedByAWS = max(moreOnDemand, -moreOnDemand)
-	field.Reason = condition.Of(condition.SpotShareChanged)
-	plan.Warnf("%s: %s; only the node termination handler drains them", c.Ref, field.Reason)
-}
-
 // PlanGroupDrains marks the instances of each deleted non-control-plane group as surplus (terminated without a replacement), so
 // that they are drained at the group's rolling update pace before the group is deleted.
 func PlanGroupDrains(plan *diff.Plan, instances []topology.Instance) {

@@ -102,6 +102,7 @@ func compareResources(in diff.Input, plan *diff.Plan) (overridden []topology.Ref
 			continue
 		}
 
+		nodes.PredictTerminations(in, &change)
 		nodes.CheckKarpenter(in, plan, &change)
 		noteSparedNodes(plan, change)
 		plan.Changes = append(plan.Changes, change)

@@ -124,7 +124,7 @@ func countRefusal(c *diff.Change) {
 	}
 }
 
-// disturbsFullGroup reports whether the change of a group would terminate some of its instances if it had maxSize of them.
+// disturbsFullGroup reports whether the change of a group could terminate some of its instances if it had up to maxSize of them.
 func disturbsFullGroup(c diff.Change) bool {
 	want, isWanted := c.Want.(topology.AutoScalingGroup)
 	have, exists := c.Have.(topology.AutoScalingGroup)
@@ -132,7 +132,23 @@ func disturbsFullGroup(c diff.Change) bool {
 		return false
 	}
 
-	changesSpotShare := !want.Mixed.IsZero() && want.Mixed.OnDemandCount(have.Max) != have.Mixed.OnDemandCount(have.Max)
 	losesSubnet := slices.ContainsFunc(have.Subnets, func(subnet topology.Ref) bool { return !slices.Contains(want.Subnets, subnet) })
-	return want.Max < have.Max || changesSpotShare || losesSubnet
+	return want.Max < have.Max || changesSpotShare(want.Mixed, have.Mixed, have.Max) || losesSubnet || len(c.Terminations) > 0
+}
+
+// changesSpotShare reports whether a new policy has another number of on-demand instances at any size of the group. The largest would not
+// do: 50% and 60% are both three of five instances, but one and two of two.
+func changesSpotShare(want, have topology.MixedInstances, maxSize int) bool {
+	if want.IsZero() {
+		return false
+	}
+
+	// Nothing differs below the lower base, and two percentages differ within a hundred instances above it.
+	first := min(want.OnDemandBase, have.OnDemandBase)
+	for size := first; size <= min(maxSize, first+100); size++ {
+		if want.OnDemandCount(size) != have.OnDemandCount(size) {
+			return true
+		}
+	}
+	return want.OnDemandCount(maxSize) != have.OnDemandCount(maxSize)
 }

@@ -92,12 +92,12 @@ func (p Plan) podAvailability() string {
 	return ""
 }
 
-// autoScalingAvailability says that Quorate does not drain the nodes that AWS replaces. It returns "" if there are none.
+// autoScalingAvailability says that Quorate does not drain the nodes that AWS terminates. It returns "" if there are none.
 func (p Plan) autoScalingAvailability() string {
 	if p.autoScalingLine() == "" {
 		return ""
 	}
-	return "Only the node termination handler drains the nodes that AWS replaces."
+	return "Only the node termination handler drains the nodes that AWS terminates."
 }
 
 // addonNote qualifies the promise that pods stay. kops passes the Cluster's tags to the controllers of some addons.

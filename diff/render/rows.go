@@ -153,17 +153,31 @@ func (p Plan) karpenterLine() string {
 	return ""
 }
 
-// autoScalingLine counts the nodes that the plan makes AWS replace. It returns "" if there are none.
+// autoScalingLine counts the nodes that the plan lets AWS terminate, in one sentence for each cause. It returns "" if there are none.
 func (p Plan) autoScalingLine() string {
-	count := 0
+	var byCause orderedGroups[string, diff.Termination]
 	for _, line := range p.Lines {
-		count += line.Change.ReplacedByAWS
+		for _, termination := range line.Change.Terminations {
+			if termination.Count > 0 {
+				byCause.add(termination.Cause, termination)
+			}
+		}
 	}
 
-	if count == 0 {
-		return ""
+	var sentences []string
+	for cause, terminations := range byCause.all() {
+		count := 0
+		for _, termination := range terminations {
+			count += termination.Count
+		}
+
+		action := "AWS may terminate up to "
+		if terminations[0].Field == diff.SpotShareField {
+			action = "AWS replaces about "
+		}
+		sentences = append(sentences, action+printable.Count(count, "node")+" at its own pace, "+cause+".")
 	}
-	return "AWS replaces about " + printable.Count(count, "node") + " at its own pace, to meet the new share of Spot instances."
+	return strings.Join(sentences, " ")
 }
 
 // keepsLines returns the lines of the Keeps row: what has left the manifests, and stays until an operator removes it.

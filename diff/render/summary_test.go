@@ -50,9 +50,14 @@ func TestTheSummarySaysWhatBecomesOfNodes(t *testing.T) {
 			unwanted: "replace the nodes",
 		},
 		"the nodes that AWS replaces are counted": {
-			change:   diff.Change{Effect: diff.InPlace, ReplacedByAWS: 2},
+			change:   diff.Change{Effect: diff.InPlace, Terminations: []diff.Termination{{Field: diff.SpotShareField, Count: 2}}},
 			want:     "AWS replaces about 2 nodes",
 			unwanted: "No nodes",
+		},
+		"so are those that a resumed process may end": {
+			change:   diff.Change{Effect: diff.InPlace, Terminations: []diff.Termination{{Count: 4, Cause: "once Terminate is resumed"}}},
+			want:     "AWS may terminate up to 4 nodes at its own pace, once Terminate is resumed.",
+			unwanted: "No downtime",
 		},
 		"a node that keeps a lost setting is counted": {
 			change:   diff.Change{Effect: diff.InPlace},

@@ -113,7 +113,7 @@ var importRules = map[string]importRule{
 		pureStageReason,
 	},
 	"diff/nodes": {
-		[]string{"diff", "diff/revision", "internal/condition", "internal/karpenter", "internal/printable", "internal/topology"},
+		[]string{"diff", "diff/revision", "internal/condition", "internal/karpenter", "internal/lists", "internal/printable", "internal/topology"},
 		pureStageReason,
 	},
 	"diff/planner": {

@@ -173,3 +173,23 @@ func TestAnImageReleaseIsNoDrift(t *testing.T) {
 		})
 	}
 }
+
+func TestAProcessThatKeepsWorkersAliveIsResumedOnlyWithAConfirmation(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newDriftScenario(t, small)
+		n.updateWorkerGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) { in.DesiredCapacity = new(int32(5)) })
+		n.reconcileForMinutes(5)
+
+		n.suspend(workers, "Terminate")
+		n.updateWorkerGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) { in.DesiredCapacity = new(int32(3)) })
+		id := n.awaitRequest(confirm.CorrectDrift)
+		n.reconcileForMinutes(5)
+		if got := len(n.group(workers).Instances); got != 5 {
+			t.Fatalf("the group has %d instances before the confirmation, want 5", got)
+		}
+
+		n.commitManifest(withConfirmation(small, id), "confirm")
+		n.until("AWS has scaled in", time.Hour, func() bool { return len(n.group(workers).Instances) == 3 })
+	})
+}

@@ -162,14 +162,17 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	isNeverCorrected := correction.Effect == diff.Forbid || correction.Member != nil
 
 	// Workers that were added by hand may be what keeps a service up. In a cluster that is to be stopped, they keep nothing up.
+	// So may a setting that keeps AWS from terminating them. For the control plane, the quorum gate decides when that is safe.
 	policy := c.Cluster.Policy.Drift
-	removesWorkers := c.Plan.LeavesFewerWorkers(correction, c.Capacities[change.Ref]) && !c.Plan.Stops()
-	sparesWorkers := removesWorkers && !policy.Covers(risk.String())
+	letsAWSTerminate := correction.LetsAWSTerminate() && !diff.HostsEtcdMember(change.Want)
+	removesWorkers := letsAWSTerminate || c.Plan.LeavesFewerWorkers(correction, c.Capacities[change.Ref])
+	sparesWorkers := removesWorkers && !c.Plan.Stops() && !policy.Covers(risk.String())
 
 	for i := range found {
 		finding := &found[i]
 		finding.Risk = risk
 		finding.sparesWorkers = sparesWorkers
+		finding.letsAWSTerminate = letsAWSTerminate
 		finding.counting = chooseCounting(change, *finding)
 		finding.isRepeat = c.history.isRepeatedCorrection(*finding, c.Now)
 		finding.keepingEdit = findKeepingEdit(change, *finding)

@@ -39,9 +39,11 @@ type Finding struct {
 	part string
 	// setting is [diff.FieldChange.Setting]. keepingEdit is the edit of the manifests that would keep the drift, if one is known.
 	setting, keepingEdit string
-	// sparesWorkers is set if the drift is only reported because correcting its resource would leave fewer workers.
-	sparesWorkers bool
-	counting      counting
+	// sparesWorkers is set if the drift is only reported because correcting its resource would end workers. letsAWSTerminate
+	// is set if Auto Scaling would do that, and not Quorate.
+	sparesWorkers, letsAWSTerminate bool
+
+	counting counting
 	// isRepeat is set if a correction now would not count as a new one.
 	isRepeat bool
 }

@@ -155,7 +155,11 @@ func describeScope(findings []Finding) string {
 	if len(findings) > 1 {
 		scope = fmt.Sprintf("all %d changes", len(findings))
 	}
-	if slices.ContainsFunc(findings, func(f Finding) bool { return f.sparesWorkers }) {
+
+	switch {
+	case slices.ContainsFunc(findings, func(f Finding) bool { return f.letsAWSTerminate }):
+		scope += ", which would let AWS terminate workers"
+	case slices.ContainsFunc(findings, func(f Finding) bool { return f.sparesWorkers }):
 		scope += ", which would remove workers"
 	}
 	return scope

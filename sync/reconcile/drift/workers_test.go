@@ -80,3 +80,40 @@ func TestDriftIsReportedIfItsCorrectionLeavesFewerWorkers(t *testing.T) {
 		})
 	}
 }
+
+func TestDriftIsReportedIfItsCorrectionLetsAWSTerminateWorkers(t *testing.T) {
+	for name, test := range map[string]struct {
+		role         topology.Role
+		count        int
+		policy       desired.DriftPolicy
+		wantReported bool
+	}{
+		"workers would end":                    {role: topology.Worker, count: 2, wantReported: true},
+		"none would":                           {role: topology.Worker},
+		"the policy asks for every correction": {role: topology.Worker, count: 2, policy: "fix"},
+		"the policy is about harmless drift":   {role: topology.Worker, count: 2, policy: "in place=fix", wantReported: true},
+		"the quorum gate guards the write":     {role: topology.ControlPlane, count: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			group := topology.AutoScalingGroup{Name: workerGroup.Name, Role: test.role}
+			resume := diff.Change{
+				Ref:          group.Ref(),
+				Effect:       diff.InPlace,
+				Want:         group,
+				Have:         group,
+				Fields:       []diff.FieldChange{{Path: "suspendedProcesses", Have: `["Terminate"]`, Effect: diff.InPlace}},
+				Terminations: []diff.Termination{{Field: "suspendedProcesses", Count: test.count}},
+			}
+			in := driftInput(desired.Cluster{Policy: desired.Policy{Drift: test.policy}}, planOf(resume), noon)
+
+			plan, report := Classify(in, History{Serial: 1})
+
+			if plan.Empty() != test.wantReported {
+				t.Errorf("only reported = %t, want %t", plan.Empty(), test.wantReported)
+			}
+			if text := report.Condition("ha.example.com").String(); strings.Contains(text, "let AWS terminate") != test.wantReported {
+				t.Errorf("the status says %q", text)
+			}
+		})
+	}
+}
