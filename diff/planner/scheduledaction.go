@@ -14,7 +14,7 @@ import (
 func keepScheduledSizes(in diff.Input, want, have topology.Resource) topology.Resource {
 	group, isGroup := want.(topology.AutoScalingGroup)
 	current, exists := have.(topology.AutoScalingGroup)
-	if !isGroup || !exists || !followsSchedule(in, group) {
+	if !isGroup || !exists || len(in.ScheduledActions[group.Ref()]) == 0 || !followsSchedule(in, group) {
 		return want
 	}
 

@@ -123,9 +123,14 @@ const TagMountedSize = "quorate.dev/mounted-size/"
 
 // ActiveInstances returns the instances of a group that are neither gone nor in its warm pool.
 func ActiveInstances(group Ref, instances []Instance) []Instance {
-	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool {
-		return cmp.Or(m.Group, m.Pool) != group || m.IsGone() || m.IsInWarmPool()
-	})
+	// Callers ask for each group in turn, so the instances of other groups are not copied.
+	var active []Instance
+	for i := range instances {
+		if m := &instances[i]; cmp.Or(m.Group, m.Pool) == group && !m.IsGone() && !m.IsInWarmPool() {
+			active = append(active, *m)
+		}
+	}
+	return active
 }
 
 // IsActiveLifecycle reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating,
