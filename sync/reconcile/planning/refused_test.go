@@ -32,7 +32,7 @@ func TestATagThatTheClusterRunsWithIsOnlyAWarningOfThePlan(t *testing.T) {
 	var planned draft
 	planned.Cluster = clusters[0]
 	planned.State.Topology = have
-	planned.checkTags()
+	planned.addProblems(planned.Cluster.CheckTags(have))
 
 	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
 		t.Errorf("forbidden = %v, want none", forbidden)
