@@ -203,27 +203,29 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 	}
 
 	return diff.Policy{
-		KeepUnwanted:     !d.manifests.Policy.Prune,
-		Now:              d.At,
-		Rolling:          target.Cluster.Rolling,
-		NeedsUpdate:      d.nodes.markedForUpdate(),
-		Unjoined:         d.nodes.findUnjoined(target.state.Instances),
-		TemplateVersions: target.state.Facts.TemplateVersions,
-		InRollout:        findGroupsInRollout(target.state),
-		Extra:            countExtra(target.state),
-		Drifted:          d.nodes.drifted,
-		Usefulness:       d.nodes.rankUsefulness(),
-		Deferred:         target.Deferred,
-		RestoredAt:       d.Restore.Log.Last().Started,
-		Restoring:        d.manifests.Policy.Restoring,
-		Enlarged:         findEnlargedVolumes(d.State, d.Accepted),
-		Blocked:          d.Images.Unlaunchable(),
-		Stopped:          d.manifests.Policy.Stopped,
-		AttachedTo:       d.State.Facts.AttachedTo,
-		ReplaceVolumes:   volumesToReplace(d.manifests, d.State),
-		ScheduledActions: d.State.Facts.ScheduledActions,
-		ConfirmNetwork:   confirmNetwork,
-		ConfirmKeyLoss:   confirmKeyLoss,
+		KeepUnwanted:       !d.manifests.Policy.Prune,
+		Now:                d.At,
+		Rolling:            target.Cluster.Rolling,
+		NeedsUpdate:        d.nodes.markedForUpdate(),
+		Unjoined:           d.nodes.findUnjoined(target.state.Instances),
+		TemplateVersions:   target.state.Facts.TemplateVersions,
+		InRollout:          findGroupsInRollout(target.state),
+		Extra:              countExtra(target.state),
+		Capacities:         target.state.Facts.Desired,
+		UsesBalancerHealth: target.state.Facts.UsesBalancerHealth,
+		Drifted:            d.nodes.drifted,
+		Usefulness:         d.nodes.rankUsefulness(),
+		Deferred:           target.Deferred,
+		RestoredAt:         d.Restore.Log.Last().Started,
+		Restoring:          d.manifests.Policy.Restoring,
+		Enlarged:           findEnlargedVolumes(d.State, d.Accepted),
+		Blocked:            d.Images.Unlaunchable(),
+		Stopped:            d.manifests.Policy.Stopped,
+		AttachedTo:         d.State.Facts.AttachedTo,
+		ReplaceVolumes:     volumesToReplace(d.manifests, d.State),
+		ScheduledActions:   d.State.Facts.ScheduledActions,
+		ConfirmNetwork:     confirmNetwork,
+		ConfirmKeyLoss:     confirmKeyLoss,
 	}
 }
 
@@ -284,7 +286,8 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 	d.refuseUnexpectedKops()
 	d.refuseUpgrade(policy.Blocked)
 	d.checkStop(policy.Blocked)
-	d.checkTags()
+	d.addProblems(d.Cluster.CheckTags(d.State.Topology))
+	d.addProblems(d.manifests.CheckKubernetesSupport(d.Cluster.RenderedBy, d.State.Topology, d.State.Instances))
 	for _, unmet := range d.State.UnmetPrerequisites {
 		d.Plan.Refuse(unmet.Ref, unmet.Reason)
 	}
@@ -342,10 +345,10 @@ func refuseProblems(plan *diff.Plan, problems []desired.Problem) {
 	}
 }
 
-// checkTags refuses the new tags that one of their readers would refuse, and warns of those that the cluster already runs with.
-func (d *draft) checkTags() {
+// addProblems refuses the plan for each error in the manifests, and adds the warnings to it.
+func (d *draft) addProblems(problems []desired.Problem) {
 	var refused []desired.Problem
-	for _, problem := range d.Cluster.CheckTags(d.State.Topology) {
+	for _, problem := range problems {
 		if problem.Severity == desired.Error {
 			refused = append(refused, problem)
 		} else {
