@@ -115,6 +115,8 @@ func classifyText(text []byte) class {
 		return classRelevant
 	case kopsspec.MayHaveGroup(text): // it must be reported even if the search has stopped at its limit
 		return classRelevant
+	case isEmptyManifest(text):
+		return classRelevant
 	case kopsspec.MentionsKops(text):
 		return classMention
 	}

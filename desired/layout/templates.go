@@ -110,6 +110,13 @@ func (r templateReader) readConfig(config manifest) (*templateData, error) {
 
 		for _, file := range files {
 			fmt.Fprintf(sum, "%x %s\n", sha256.Sum256(file.Data), file.Path)
+
+			// Without its values, a template would fall back on the defaults, which may lack a group.
+			if isEmptyInput(file.Data) {
+				problem := ref.At
+				problem.Message = file.Path + " is empty; restore its content, or add a comment to keep it so, or delete it"
+				template.problems = append(template.problems, problem)
+			}
 		}
 		*ref.Into = append(*ref.Into, files...)
 	}

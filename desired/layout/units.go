@@ -22,6 +22,7 @@ import (
 //   - If every file of a unit contains a Cluster, each file is its own unit, so that a mistake in one does not block the
 //     others.
 //   - kops documents without a Cluster above them also form a unit, so that the author gets an error.
+//   - An empty YAML file is an error of the unit that it may have belonged to, or forms one if it may have had a Cluster.
 //   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit. Nor do files that a
 //     .quorateignore lists or that have the comment "# quorate: ignore".
 //   - A folder with a quorate-template.yaml is a cluster's folder. The files that it names are not manifests.
@@ -100,12 +101,14 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 	listing := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
 	kopsDirs := map[string]bool{}
+	clusterParents := map[string]bool{}
 	for _, file := range all {
 		if file.kinds.Kops {
 			kopsDirs[path.Dir(file.path)] = true
 		}
 		if file.kinds.Cluster {
 			clusterDirs[path.Dir(file.path)] = true
+			clusterParents[path.Dir(path.Dir(file.path))] = true
 		}
 	}
 
@@ -113,7 +116,7 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 	for _, file := range all {
 		dir := chooseUnitDir(file.path, clusterDirs)
 		switch {
-		case belongsToUnit(file, dir, clusterDirs, kopsDirs):
+		case belongsToUnit(file, dir, clusterDirs, kopsDirs), file.isEmpty && mayHaveHadCluster(file.path, clusterParents):
 			filesByDir[dir] = append(filesByDir[dir], file)
 		case file.refused != "":
 			unreadable := UnreadablePath{Path: file.path, Reason: file.refused, MayBeManifest: file.mayBeManifest}
@@ -154,7 +157,7 @@ func belongsToUnit(file manifest, dir string, clusterDirs, kopsDirs map[string]b
 		return true
 	case clusterDirs[path.Dir(file.path)]:
 		return true // all YAML beside a Cluster is part of it
-	case file.mayBeManifest && kopsDirs[dir]:
+	case (file.mayBeManifest || file.isEmpty) && kopsDirs[dir]:
 		return true // it may be the Cluster that the documents beside it lack
 	case file.refused != "":
 		return clusterDirs[dir] // below a Cluster, an unreadable file may well hold instance groups

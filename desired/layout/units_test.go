@@ -98,6 +98,29 @@ func TestAPathMayBeOneFileAndMustExist(t *testing.T) {
 	}
 }
 
+func TestAnEmptyFileThatMayHaveBeenAClusterIsAnError(t *testing.T) {
+	for file, wantUnit := range map[string]bool{
+		"clusters/dev/all.yaml":               true,
+		"other/cluster.yaml":                  true,
+		"other/dev.example.com.yaml":          true,
+		"other/dev.example.com/manifest.yaml": true,
+		"apps/web/values.yaml":                false,
+		"apps/values.prod.yaml":               false,
+	} {
+		o := newObjects()
+		listing := listUnits(t, o.commit(o.tree(files{"clusters/ha/cluster.yaml": someCluster, file: ""})), "")
+
+		hasError := slices.ContainsFunc(listing.Units, func(u Unit) bool { return len(u.Refused) == 1 && u.Refused[0].Path == file })
+		if hasError != wantUnit {
+			t.Errorf("%s is the error of a unit: %t, want %t", file, hasError, wantUnit)
+		}
+		// A pull request knows whether the file had a cluster, and finds it here.
+		if !wantUnit && (len(listing.Refused) != 1 || listing.Refused[0].MayBeManifest) {
+			t.Errorf("%s: refused = %+v, want it listed as no manifest", file, listing.Refused)
+		}
+	}
+}
+
 func TestAnEmptyFolderHasNoUnits(t *testing.T) {
 	o := newObjects()
 	commit := o.commit(o.tree(files{"README.md": "x"}))

@@ -65,6 +65,8 @@ type manifest struct {
 
 	// mayBeManifest marks a refused entry that has kops documents, or is YAML of which that is unknown.
 	mayBeManifest bool
+	// isEmpty marks a file that is refused because it has no content.
+	isEmpty bool
 	// isExternal marks a submodule or a link to a folder, either of which may contain instance groups.
 	isExternal bool
 	// isExplicit marks a file that the user named on the command line. It counts as a cluster's manifest whatever it contains.
@@ -208,8 +210,8 @@ func (w *walk) readEntry(e entry, at position) error {
 	return w.read(e, at)
 }
 
-// readFile adds a YAML file to the manifests, unless it has the comment "# quorate: ignore". A file that is too large, or a
-// Template under the wrong file name, is recorded as unreadable.
+// readFile adds a YAML file to the manifests, unless it has the comment "# quorate: ignore". A file that is empty or too large,
+// or a Template under the wrong file name, is recorded as unreadable.
 func (w *walk) readFile(file entry) error {
 	data, err := w.source.readShared(file, w.limits.fileBytes)
 	if errors.Is(err, filetree.ErrTooLarge) {
@@ -235,6 +237,10 @@ func (w *walk) readFile(file entry) error {
 	hash := file.hash
 	if hash.IsZero() { // a file on disk gets the hash that it would have in a commit
 		hash = filetree.HashFile(data)
+	}
+	if isEmptyManifest(text) && !hasOwnFormat(file.name) {
+		w.addManifest(manifest{path: file.path, hash: hash, refused: reasonEmpty, isEmpty: true})
+		return nil
 	}
 	w.addManifest(manifest{path: file.path, hash: hash, data: text, kinds: kopsspec.ScanKinds(text)})
 	return nil

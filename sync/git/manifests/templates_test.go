@@ -57,7 +57,10 @@ func TestOneClustersTemplatesCannotChangeAnother(t *testing.T) {
 		"a link":                      {files{devConfig: templateConfig("values: [v]"), "clusters/dev/v": "-> ../ha/batch.yaml"}, kept, "symbolic link"},
 		"a link on the way":           {files{devConfig: templateConfig("values: [../../v/batch.yaml]"), "v": "-> clusters/ha"}, kept, "behind a symbolic link"},
 		"a path out of the commit":    {files{devConfig: templateConfig("values: [../../../etc/passwd]")}, kept, "is not in the repository"},
-		"an empty template":           {files{"clusters/templates/cluster.yaml": ""}, kept, "exactly the cluster dev.example.com"},
+		"an empty template":           {files{"clusters/templates/cluster.yaml": ""}, kept, "cluster.yaml is empty"},
+		"a template without output":   {files{"clusters/templates/cluster.yaml": "# nothing\n"}, kept, "exactly the cluster dev.example.com"},
+		"empty values":                {files{devConfig: templateConfig("values: [values.yaml]"), "clusters/dev/values.yaml": "\n"}, kept, "values.yaml is empty"},
+		"no values, on purpose":       {files{devConfig: templateConfig("values: [values.yaml]"), "clusters/dev/values.yaml": "{}\n"}, kept, ""},
 		"a broken config":             {files{devConfig: templateConfig("values: [")}, kept, "not valid YAML"},
 	} {
 		t.Run(name, func(t *testing.T) {
