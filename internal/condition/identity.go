@@ -2,7 +2,7 @@ package condition
 
 // This file has the codes for a cluster that is not where Quorate has recorded it, or that uses the identifiers of another.
 
-// The code AnotherAccount, and its message.
+// The code AnotherAccount, and its messages.
 var (
 	CodeAnotherAccount = defineCode("AnotherAccount", "The credentials are for another AWS account than the cluster's. Use the right ones.")
 
@@ -12,6 +12,14 @@ var (
 		remedy: "use credentials of {known}",
 		explanation: "Applying would create a second, empty cluster in the other account. To create a cluster there, give it a " +
 			"different name.",
+	})
+
+	AccountNotChosen = CodeAnotherAccount.define("AccountNotChosen", message{
+		actor:       Operator,
+		text:        "other clusters have their own roles, and the new {cluster} has none; {do}",
+		remedy:      "add --cluster-role-arn {cluster}=ARN, with an empty ARN for the default account {observed}",
+		shortRemedy: "add its --cluster-role-arn",
+		explanation: "A cluster cannot move to another account, so Quorate does not guess where to create it.",
 	})
 )
 

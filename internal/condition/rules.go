@@ -87,6 +87,14 @@ var (
 		explanation: "The change waits until it has run without problems in the earlier environment for the soak time in quorate.yaml.",
 	})
 
+	EditNotRun = CodeWaitingForOtherClusters.define("EditNotRun", message{
+		actor:       Author,
+		text:        "no node of {earlier} has run the new {setting}; {do}",
+		remedy:      "have {group} of {cluster} launch one: {how}",
+		shortRemedy: "launch one in {group} there",
+		explanation: "The groups with that edit in the earlier environment are empty, keep their old nodes, or launch other instance types.",
+	})
+
 	OtherUnobserved = CodeWaitingForOtherClusters.define("OtherUnobserved", message{
 		actor:       Service,
 		text:        "{cluster} must be reconciled once first, because it may be changing or unhealthy",
