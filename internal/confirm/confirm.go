@@ -25,7 +25,7 @@ const (
 	FirstPlan       Action = "plan"       // apply a disruptive first plan to a cluster that kops created
 	Preflight       Action = "preflight"  // apply a plan that fails the checks made before an apply
 	SwitchNetwork   Action = "network"    // change the network plugin, or its datapath
-	DropKey         Action = "encryption" // take an encryption key from the API servers
+	DropKey         Action = "encryption" // take an encryption key from the API servers, or any key from a secret
 	GiveUpLost      Action = "lost"       // create an empty etcd volume or a new VPC in place of a lost one
 	CorrectDrift    Action = "drift"      // overwrite drift that is only reported
 	Retry           Action = "retry"      // continue a rollout that has halted

@@ -5,6 +5,6 @@
 // `kops export kubeconfig --admin`. An [Authority] never prints its key. [ReadCACertificates] reads only the public CA
 // certificates, and [StripPrivateKeys] strips the private keys from a keyset.
 //
-// Call [Open] only if the user has allowed it (--keys-from-state). [PutSecret] and [Rotate] write to the state store, so
+// Call [Open] only if the user has allowed it (--keys-from-state). [SecretStore] and [Rotate] write to the state store, so
 // they need the role that applies.
 package kopskeys

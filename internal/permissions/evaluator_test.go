@@ -127,6 +127,7 @@ func TestIAMLetsThePlanRoleOfAWholeStoreReadNoSecret(t *testing.T) {
 		{"s3:GetObject", "arn:aws:s3:::state/kops/cluster1.example.com/pki/private/kubernetes-ca/keyset.yaml", nil},
 		{"s3:GetObject", "arn:aws:s3:::terraform/prod/cluster/terraform.tfstate", nil},
 		{"s3:GetObject", state + "secrets/dockerconfig", nil},
+		{"s3:GetObject", state + "secrets/encryptionconfig-20270104T091500Z-5c1f09ab", nil},
 		{"s3:GetObject", state + "addons/networking.cilium.io/k8s-1.16-v1.15.yaml", nil},
 		{"s3:GetObject", state + "backups/etcd/main/1/etcd.backup.gz", nil},
 		{"s3:PutObject", state + "config", nil},

@@ -308,10 +308,11 @@ var applyGrants = []grant{
 		actions:   "s3:GetObjectAcl s3:PutObjectAcl",
 		resources: serviceARNs("s3", Cluster.discoveryObjects),
 	},
+	// The patterns of the secrets also cover the versions that quorate secret has replaced.
 	{
 		sid:       "ReadKeys",
 		actions:   "s3:GetObject",
-		resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"}),
+		resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword + "*", topology.EncryptionConfig + "*", "secrets/dockerconfig*"}, []string{"*"}),
 	},
 	// A restore needs the backups. They show nothing that the CA keys do not open anyway.
 	{sid: "ReadBackups", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.backupObjects)},
