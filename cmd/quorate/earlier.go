@@ -15,13 +15,14 @@ import (
 
 // An appliedCluster is one that a command has found applied.
 type appliedCluster struct {
-	since  time.Time
-	images []rules.Image
+	since    time.Time
+	images   []rules.Image
+	launches []rules.Launch
 }
 
 // newAppliedCluster describes a cluster by a plan that has nothing left to do.
 func newAppliedCluster(planned planning.Planned) appliedCluster {
-	applied := appliedCluster{since: time.Now(), images: planned.OfferedImages()}
+	applied := appliedCluster{since: time.Now(), images: planned.OfferedImages(), launches: planned.OfferedLaunches()}
 
 	// A followed image makes the manifests count as unapplied again, so this is also the time of the last new AMI.
 	if drift := planned.Drift; drift != nil && !drift.DoneAt.IsZero() {
@@ -38,6 +39,8 @@ func (a appliedCluster) addTo(state rules.ClusterState) rules.ClusterState {
 	state.Blocker = ""
 	state.Healthy = a.since
 	state.Images = a.images
+	state.Launches = a.launches
+	state.KnowsLaunches = a.launches != nil
 	return state
 }
 

@@ -499,7 +499,7 @@ var importRules = map[string]importRule{
 		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
 	"sync/rules": {
-		[]string{"desired", "desired/kopsspec", "diff", "internal/condition", "internal/pathpattern", "internal/printable"},
+		[]string{"desired", "desired/kopsspec", "diff", "diff/manifest", "internal/condition", "internal/pathpattern", "internal/printable"},
 		"it decides from the risk of a plan, without AWS or Git",
 	},
 

@@ -24,7 +24,7 @@ type Request struct {
 	Overridden bool
 	// Reverts is true if the plan only undoes an unfinished rollout.
 	Reverts bool
-	// ImageWait is what the plan's AMIs wait for, as of the [rules.Earlier] with the given Revision.
+	// ImageWait is what the plan's AMIs and its edits of launches wait for, as of the [rules.Earlier] with the given Revision.
 	ImageWait rules.Verdict
 	Revision  int
 	// Partial is true if the plan is only a remedy, and the rest of the manifests goes on waiting. It takes a slot, and admits nothing.

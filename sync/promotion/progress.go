@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
@@ -39,6 +40,9 @@ type progress struct {
 
 	// Images are the AMIs of the manifests that were last allowed to proceed, and some that those have replaced.
 	Images []rules.Image `json:"images,omitempty"`
+	// Launches has what the groups launch with the manifests whose digest is LaunchesOf.
+	Launches   []rules.Launch `json:"launches,omitempty"`
+	LaunchesOf string         `json:"launchesOf,omitempty"`
 }
 
 // describe returns the state of the cluster with regard to its manifests at the head.
@@ -61,6 +65,8 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		ImageUses:       cluster.ImageUses,
 		Unreadable:      !isReadable,
 		Images:          p.Images,
+		Launches:        p.Launches,
+		KnowsLaunches:   isReadable && p.LaunchesOf == cluster.Digest,
 	}
 }
 
@@ -118,6 +124,8 @@ type Outcome struct {
 	// Images are the AMIs of the manifests, without the times of their soaks. It is nil if the reconcile has no plan, or if the
 	// manifests have not been allowed to proceed, so that their AMIs may still change.
 	Images []rules.Image
+	// Launches has what the groups launch, and what the present nodes have run of that. It is nil if that is unknown.
+	Launches []rules.Launch
 }
 
 // Record stores the outcome of a reconcile. It returns the blocked clusters that may be able to proceed now, which the caller
@@ -131,6 +139,11 @@ func (p *Promotion) Record(outcome Outcome) []string {
 		return nil // the manifests have changed since this reconcile began
 	}
 
+	// Launches take more room than all else, and a cluster outside the environments comes before no other.
+	if p.book.Rules.EnvironmentFor(cluster.Path).Name == "" {
+		outcome.Launches = nil
+	}
+
 	before, isRecorded := p.progress[outcome.Cluster]
 	if !isRecorded {
 		if outcome.Locked {
@@ -140,7 +153,7 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	}
 
 	now := time.Now().UTC().Round(0)
-	updated := before.withWork(cluster, outcome).withHealth(outcome, now).withImages(outcome, now)
+	updated := before.withWork(cluster, outcome).withHealth(outcome, now).withImages(outcome, now).withLaunches(outcome, now)
 	updated.Path = cluster.Path
 	p.setProgress(outcome.Cluster, updated)
 
@@ -157,7 +170,8 @@ func (p progress) isEquivalentForOthers(q progress) bool {
 	sameActivity := p.Busy == q.Busy && p.Slot == q.Slot
 	sameBlocker := (p.Blocker == "") == (q.Blocker == "") && p.Paused == q.Paused
 	sameFailure := p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
-	return p.Digest == q.Digest && sameHealth && sameActivity && sameBlocker && sameFailure && slices.Equal(p.Images, q.Images)
+	sameProofs := slices.Equal(p.Images, q.Images) && p.LaunchesOf == q.LaunchesOf && reflect.DeepEqual(p.Launches, q.Launches)
+	return p.Digest == q.Digest && sameHealth && sameActivity && sameBlocker && sameFailure && sameProofs
 }
 
 // rebuildProgress returns what a reconcile shows of a lost record. That includes neither an admission nor a soak.

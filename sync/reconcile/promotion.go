@@ -49,6 +49,9 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 	if isAccepted && planned.Compared && result.Err == nil {
 		outcome.Images = planned.OfferedImages()
 	}
+	if outcome.Applied && result.Err == nil {
+		outcome.Launches = planned.OfferedLaunches()
+	}
 
 	switch {
 	case outcome.NeedsPerson, result.Blocker.Is(condition.PlanUnconfirmed):

@@ -206,6 +206,9 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 	if imageWait.Reason.IsSet() && slot == rules.NoSlot {
 		slot = rules.OrdinarySlot
 	}
+	if earlier := run.planner.Earlier; earlier.Exists() && !imageWait.Reason.IsSet() {
+		imageWait = earlier.CheckEdits(planned.LaunchEdits())
+	}
 
 	destructive := slices.DeleteFunc(slices.Clone(plan.Changes), func(change diff.Change) bool { return !change.Destroys() })
 	return promotion.Request{

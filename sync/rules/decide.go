@@ -20,7 +20,8 @@ type Request struct {
 	Overridden bool
 	// Reverts is true if the change only undoes an unfinished rollout.
 	Reverts bool
-	// ImageWait has a reason if the change has an AMI that the earlier environments have not soaked; see [Earlier.FindImage].
+	// ImageWait has a reason if new nodes would launch with an AMI or an edit that the nodes of the earlier environments have not
+	// soaked; see [Earlier.FindImage] and [Earlier.CheckEdits].
 	ImageWait Verdict
 
 	// Others are the other clusters of the repository.
@@ -81,6 +82,10 @@ type ClusterState struct {
 	ImageUses  []desired.ImageUse
 	Unreadable bool
 	Images     []Image
+
+	// Launches has what the groups launch with the manifests of the commit being decided, if KnowsLaunches is set.
+	Launches      []Launch
+	KnowsLaunches bool
 }
 
 // Answer is the outcome of a [Verdict]. The zero value is the strictest.

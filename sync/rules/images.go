@@ -226,7 +226,7 @@ func (e Earlier) checkImage(user ClusterState, image Image) Verdict {
 	return verdict
 }
 
-// checkImages blocks a plan with an AMI that no earlier environment has soaked.
+// checkImages blocks a plan with an AMI, or an edit of what nodes launch, that no earlier environment has soaked.
 func (e evaluation) checkImages() Verdict {
 	if !e.ImageWait.Reason.IsSet() {
 		return proceed
@@ -245,7 +245,11 @@ func (e evaluation) forecastImages(outlook Outlook) Outlook {
 		return outlook
 	}
 
-	outlook.Waits = append(outlook.Waits, "a tested image")
+	what := "a tested image"
+	if wait.Reason.Is(condition.EditNotRun, condition.ChangeSoaks, condition.OtherUnobserved) {
+		what = "an earlier environment's nodes to run the change"
+	}
+	outlook.Waits = append(outlook.Waits, what)
 	if endsLater {
 		outlook.Earliest = wait.Until
 		outlook.IsScheduled = true
