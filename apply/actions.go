@@ -208,6 +208,9 @@ func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
 	switch a := a.(type) {
 	case action.ArchiveBootFiles:
 		return wrap(resources.BootFiles.Archive(ctx, a.Group, a.Version), "keep version %s for a rollback", a.Version)
+	case action.ArchiveSharedFiles:
+		err := resources.BootFiles.ArchiveShared(ctx, a.Group, a.Version, a.BootHash, a.Files)
+		return wrap(err, "keep the shared boot files of %s for a rollback", a.Group)
 	case action.ArchiveLaunchSettings:
 		return wrap(resources.ArchiveLaunchSettings(ctx, a.Group, a.Settings), "keep the settings of %s for a rollback", a.Group)
 	case action.CorrectBootFiles:

@@ -90,6 +90,13 @@ type (
 		Group   topology.Resource
 		Version string
 	}
+	// ArchiveSharedFiles does the same for the files that the group shares with others, before those are overwritten.
+	ArchiveSharedFiles struct {
+		Group, Version string
+		// BootHash is that of the version.
+		BootHash string
+		Files    topology.SharedBootFiles
+	}
 	// ArchiveLaunchSettings does the same for the group's own settings.
 	ArchiveLaunchSettings struct {
 		Group    string

@@ -2,7 +2,9 @@ package resource
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -116,6 +118,21 @@ func (b BootFiles) Archive(ctx context.Context, have topology.Resource, version 
 		return nil
 	}
 	return b.archiveFiles(ctx, b.ids(), group, version)
+}
+
+// nameSharedArchive returns the folder, below a group's archive, for the shared boot files of a version. They are apart from the
+// group's own, because only a rollback may write them. The hash tells the version from that of an earlier cluster of the same name.
+func nameSharedArchive(version, bootHash string) string {
+	return fmt.Sprintf("shared/%s-%.4x", version, sha256.Sum256([]byte(bootHash)))
+}
+
+// ArchiveShared saves the shared files that the instances of a launch template version have booted from.
+func (b BootFiles) ArchiveShared(ctx context.Context, group, version, bootHash string, files topology.SharedBootFiles) error {
+	archived := topology.AutoScalingGroup{Name: group}
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		archived.BootFiles = append(archived.BootFiles, topology.BootFile{Path: path, Content: files[path]})
+	}
+	return b.archiveFiles(ctx, b.ids(), archived, nameSharedArchive(version, bootHash))
 }
 
 // writeForLatest archives and writes the boot files of a group that launches the latest version of its template, as a new one

@@ -93,9 +93,15 @@ func (c *Client) CopyTemplate(ctx context.Context, group topology.AutoScalingGro
 		return ErrCannotRollBack
 	}
 
-	// No hash covers the files of etcd, so after a crash nothing would show that they are still to be written.
+	// There are none unless a commit has overwritten them since.
+	shared, err := c.BootFiles.Read(ctx, group.Name, nameSharedArchive(version, bootHash))
+	if err != nil {
+		return fmt.Errorf("read the shared boot files of version %s: %w", version, err)
+	}
+
+	// No hash covers those or the files of etcd, so after a crash nothing would show that they are still to be written.
 	_, unhashed := lists.Partition(archived, topology.BootFile.IsNodeupConfig)
-	if err := c.BootFiles.writeFiles(ctx, c.IDs(), unhashed); err != nil {
+	if err := c.BootFiles.writeFiles(ctx, c.IDs(), slices.Concat(shared, unhashed)); err != nil {
 		return err
 	}
 

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -94,7 +95,7 @@ func CheckEmptyGroups(in input.Cluster) condition.Condition {
 }
 
 // recordSharedBootFiles tags the instances whose [topology.SharedBootFiles] the plan overwrites. Later plans no longer show that
-// difference, and must still replace them.
+// difference, and must still replace them. It also archives the files, which are written before any group has its rollback point.
 func recordSharedBootFiles(in input.Cluster) action.Decision {
 	var decision action.Decision
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
@@ -108,11 +109,36 @@ func recordSharedBootFiles(in input.Cluster) action.Decision {
 			continue
 		}
 
+		decision = decision.Then(archiveSharedFiles(in, group, stored))
 		for _, instance := range topology.ActiveInstances(group.Ref(), in.Instances) {
 			if instance.BootedWith == "" {
 				tag := action.TagInstance{Instance: instance.ID, Key: topology.TagBootedWith, Value: stored.Digest()}
 				decision = decision.Then(action.Do(tag))
 			}
+		}
+	}
+	return decision
+}
+
+// archiveSharedFiles saves the stored files for each version of a group's template whose instances have booted from them.
+//
+// Say that a commit has written a bad file, and that a second one changes it again before this group's turn. The store then has the
+// bad file, and the instance's tag keeps that from replacing the good one in the archive.
+func archiveSharedFiles(in input.Cluster, group topology.AutoScalingGroup, stored topology.SharedBootFiles) action.Decision {
+	hasBooted := map[string]bool{}
+	for _, instance := range topology.ActiveInstances(group.Ref(), in.Instances) {
+		if instance.BootedWith == "" || instance.BootedWith == stored.Digest() {
+			hasBooted[instance.Template] = true
+		}
+	}
+
+	// A rollback may go to any version with the instance's content.
+	var decision action.Decision
+	versions := in.Facts.TemplateVersions[group.LaunchTemplate]
+	for _, number := range slices.Sorted(maps.Keys(versions)) {
+		if version := versions[number]; hasBooted[version.Digest] {
+			archive := action.ArchiveSharedFiles{Group: group.Name, Version: number, BootHash: version.BootHash, Files: stored}
+			decision = decision.Then(action.Do(archive))
 		}
 	}
 	return decision

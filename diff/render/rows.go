@@ -281,8 +281,6 @@ func (p Plan) rollbackLine() string {
 	case withoutRollback >= 0:
 		change := p.Lines[withoutRollback].Change
 		return "No automatic rollback for " + change.Ref.Name + ": " + change.ExplainNoRollback() + "."
-	case p.anyChange(overwritesSharedBootFile) && p.anyChange(rollsScalingGroup):
-		return "Revert the commit, also if the rollout halts: a rollback does not restore the static pods that all control-plane nodes share."
 	case len(formatNodeCounts(replaced)) > 0 && p.anyChange(rollsScalingGroup):
 		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
 	}
@@ -295,12 +293,6 @@ func (p Plan) correctsOnlyDrift() bool {
 		return request.Action == confirm.CorrectDrift && request.Confirmed
 	})
 	return p.OnlyDrift || (isConfirmed && len(p.changedSettings()) == 0)
-}
-
-func overwritesSharedBootFile(c diff.Change) bool {
-	file, isFile := c.Want.(topology.StoreFile)
-	isOverwritten := isFile && c.Effect == diff.InPlace && file.Pending == ""
-	return isOverwritten && file.NeedsNewNodes()
 }
 
 // upgradesAPIServers reports whether a line takes a group to a Kubernetes version from which there is no way back.

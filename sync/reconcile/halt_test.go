@@ -216,6 +216,44 @@ func TestBadEtcdManagerSettingsHaltAtTheFirstZoneAndRollBack(t *testing.T) {
 	})
 }
 
+func TestARollbackRestoresTheSharedBootFilesUntilTheHaltEnds(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		withAddon := func(name string) string {
+			edited := strings.Replace(small, "\nspec:\n", "\nspec:\n  addons: [{manifest: 's3://addons/"+name+".yaml'}]\n", 1)
+			return annotateCluster(edited, "drift", "report")
+		}
+		n := newScenario(t, small)
+		n.process.usePlainKops(t, "us-east-1")
+		for _, manifest := range []string{annotateCluster(small, "drift", "report"), withAddon("good")} {
+			n.commitManifest(manifest, "good")
+			n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
+		}
+		wantStored := func(name string) {
+			t.Helper()
+			stored, err := n.sim.region.ReadObject("s3://" + stateBucket + "/" + clusterName + "/" + staticPod)
+			if err != nil || !strings.Contains(string(stored), name+".yaml") {
+				t.Errorf("the static pod is %s (%v), want the addon %s", stored, err, name)
+			}
+		}
+
+		n.sim.region.SetBootHook(failBootsOfVersion(3))
+		n.commitManifest(withAddon("bad"), "bad")
+		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
+		n.reconcileForMinutes(10)
+		wantStored("good")
+		n.wantVersions("4 [4]", "2 [2]", "2 [2]", "2 [2 2 2]")
+
+		// The restored file is no drift, which this cluster would only report.
+		n.sim.region.SetBootHook(nil)
+		n.commitManifest(withConfirmation(n.manifest, n.awaitRequest(confirm.Retry)), "retry")
+		n.until("the control plane rolls", 3*time.Hour, n.isConverged)
+		wantStored("bad")
+		n.wantVersions("5 [5]", "3 [3]", "3 [3]", "2 [2 2 2]")
+		n.wantQuorum()
+	})
+}
+
 func TestAReleasedTemplateIsCheckedAgain(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

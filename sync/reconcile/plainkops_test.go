@@ -20,7 +20,11 @@ import (
 var (
 	kubernetesVersion = regexp.MustCompile(`"kubernetesVersion":"([^"]+)"`)
 	etcdManager       = regexp.MustCompile(`"manager":{[^}]*}`)
+	addonList         = regexp.MustCompile(`"addons":\[[^]]*]`)
 )
+
+// staticPod is the boot file that all control-plane nodes share, if the Cluster has addons.
+const staticPod = "manifests/channels/kops-channels.yaml"
 
 // plainKops renders minimal boot files, with only the Kubernetes version, the node labels and etcd-manager's settings. An
 // instance boots only if they match its template. Other tests cover the full output of kops.
@@ -47,6 +51,9 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 		if settings := etcdManager.FindString(r.Manifests[0]); settings != "" && topology.RoleOf(template.Tags) == topology.ControlPlane {
 			made.Groups[group].Files["manifests/etcd/main-"+group+".yaml"] = settings
 		}
+	}
+	if addons := addonList.FindString(r.Manifests[0]); addons != "" {
+		made.Files = map[string]string{staticPod: addons, topology.CompletedSpec: "spec: {networking: {cilium: {}}, " + addons + "}"}
 	}
 	if strings.Contains(strings.Join(r.Manifests, ""), `"manager":"Karpenter"`) {
 		version := kubernetesVersion.FindStringSubmatch(r.Manifests[0])[1]

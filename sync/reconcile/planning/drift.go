@@ -3,6 +3,7 @@ package planning
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/diff"
@@ -68,6 +69,7 @@ func (d *draft) applyDriftPolicy(ctx context.Context, open records.Store) error 
 
 // listRequestedResources returns the resources whose changes are not drift, because they are needed to restore etcd, to recreate
 // resources whose loss a user has confirmed, for quorate.dev/replace-volume, to take up a rotated key, or to finish a change of tags.
+// Nor are the files that a rollback has restored.
 func listRequestedResources(planned Planned) []topology.Ref {
 	var refs []topology.Ref
 	var neededByRestore map[topology.Ref]bool
@@ -90,7 +92,7 @@ func listRequestedResources(planned Planned) []topology.Ref {
 			refs = append(refs, change.Ref)
 		}
 	}
-	return append(refs, planned.Cluster.ChangedSecrets...)
+	return slices.Concat(refs, planned.Cluster.ChangedSecrets, planned.listRestoredFiles())
 }
 
 // noteChangedSecrets explains why the plan creates keysets and secrets that the state store already has.

@@ -218,6 +218,7 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	}
 	planned.keepHaltedTemplates()
 	planned.noteChangedSecrets()
+	planned.keepRestoredFiles()
 	if err := p.planRotation(ctx, planned); err != nil {
 		return err
 	}
