@@ -44,7 +44,11 @@ func planPoolRoll(in diff.Input, plan *diff.Plan, pool topology.NodePool) {
 	members := topology.ActiveInstances(pool.Ref(), in.Instances)
 	change := diff.Change{Ref: pool.Ref(), Want: pool, Have: pool}
 	for _, instance := range slices.SortedFunc(slices.Values(members), compareByAge) {
-		if why := requestedReason(in, pool, instance); why != "" {
+		why := requestedReason(in, pool, instance)
+		if why == "" && in.Drifted[instance.ID] && in.Rolling[pool.Ref()].Held {
+			why = "Karpenter has found it outdated"
+		}
+		if why != "" {
 			change.Old = append(change.Old, diff.OldInstance{Instance: instance, Reason: why})
 		}
 	}
@@ -98,7 +102,11 @@ func CheckKarpenter(in diff.Input, plan *diff.Plan, c *diff.Change) {
 	}
 
 	c.Disrupted = countDisrupted(wanted, stored, in.Instances)
-	plan.AddNote(c.Ref, "Karpenter then replaces or terminates the nodes that no longer match, at its own pace")
+	note := "Karpenter then replaces or terminates the nodes that no longer match, at its own pace"
+	if slices.ContainsFunc(wanted.Pools(), func(pool topology.NodePool) bool { return wanted.IsHeld(pool.Name) }) {
+		note += "; held groups keep their outdated nodes"
+	}
+	plan.AddNote(c.Ref, note)
 }
 
 // refuseOrphanedPools forbids switching Karpenter off while a deleted group has instances. Only its addon records such a group, so
@@ -131,7 +139,8 @@ func countDisrupted(wanted, stored karpenter.Addon, instances []topology.Instanc
 	count := 0
 	for _, pool := range wanted.Pools() {
 		size := len(karpenter.InstancesOf(pool, instances))
-		if pool.Template != stored.Pool(pool.Name).Template {
+		mayBeOutdated := pool.Template != stored.Pool(pool.Name).Template || stored.IsHeld(pool.Name)
+		if mayBeOutdated && !wanted.IsHeld(pool.Name) {
 			count += size
 		} else if pool.IsStatic() {
 			count += max(0, size-pool.Replicas)

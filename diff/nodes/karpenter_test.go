@@ -33,6 +33,8 @@ func TestKarpenterInstancesInPlans(t *testing.T) {
 	}
 	marked := map[string]bool{"i-old": true, "i-gone": true}
 
+	const hold = `disruption: {budgets: [{nodes: "0", reasons: [Drifted]}]}`
+
 	type result struct {
 		risk                       diff.Risk
 		old, held, left, disrupted int
@@ -45,18 +47,21 @@ func TestKarpenterInstancesInPlans(t *testing.T) {
 		stored   string
 		want     result
 	}{
-		"nothing changes":    {},
-		"needs-update":       {policy: diff.Policy{NeedsUpdate: marked}, want: result{risk: diff.RiskRolling, old: 1}},
-		"roll-at":            {settings: topology.RollingUpdate{RollAt: []time.Time{now}}, want: result{risk: diff.RiskRolling, old: 1}},
-		"max-instance-age":   {settings: topology.RollingUpdate{MaxAge: time.Hour}, want: result{risk: diff.RiskRolling, old: 1}},
-		"a restore":          {policy: diff.Policy{RestoredAt: now}, want: result{risk: diff.RiskRolling, old: 1}},
-		"a hold":             {policy: diff.Policy{NeedsUpdate: marked}, settings: topology.RollingUpdate{Held: true}, want: result{held: 1}},
-		"a drifted node":     {policy: diff.Policy{Drifted: marked}, want: result{left: 1}},
-		"a node of no group": {policy: diff.Policy{NeedsUpdate: map[string]bool{"i-other": true}}, want: result{left: 1}},
-		"a deleted group":    {deleted: true, want: result{risk: diff.RiskDestructive, old: 2}},
-		"without pruning":    {deleted: true, policy: diff.Policy{KeepUnwanted: true}},
-		"a new template":     {spec: "template: b", want: result{risk: diff.RiskRolling, disrupted: 2}},
-		"fewer replicas":     {stored: "template: a, replicas: 2", spec: "template: a, replicas: 1", want: result{risk: diff.RiskRolling, disrupted: 1}},
+		"nothing changes":      {},
+		"needs-update":         {policy: diff.Policy{NeedsUpdate: marked}, want: result{risk: diff.RiskRolling, old: 1}},
+		"roll-at":              {settings: topology.RollingUpdate{RollAt: []time.Time{now}}, want: result{risk: diff.RiskRolling, old: 1}},
+		"max-instance-age":     {settings: topology.RollingUpdate{MaxAge: time.Hour}, want: result{risk: diff.RiskRolling, old: 1}},
+		"a restore":            {policy: diff.Policy{RestoredAt: now}, want: result{risk: diff.RiskRolling, old: 1}},
+		"a hold":               {policy: diff.Policy{NeedsUpdate: marked}, settings: topology.RollingUpdate{Held: true}, want: result{held: 1}},
+		"a drifted node":       {policy: diff.Policy{Drifted: marked}, want: result{left: 1}},
+		"a held, drifted node": {policy: diff.Policy{Drifted: marked}, settings: topology.RollingUpdate{Held: true}, want: result{held: 1}},
+		"a held template":      {stored: "template: a, " + hold, spec: "template: b, " + hold, want: result{risk: diff.RiskRolling}},
+		"a release":            {stored: "template: a, " + hold, want: result{risk: diff.RiskRolling, disrupted: 2}},
+		"a node of no group":   {policy: diff.Policy{NeedsUpdate: map[string]bool{"i-other": true}}, want: result{left: 1}},
+		"a deleted group":      {deleted: true, want: result{risk: diff.RiskDestructive, old: 2}},
+		"without pruning":      {deleted: true, policy: diff.Policy{KeepUnwanted: true}},
+		"a new template":       {spec: "template: b", want: result{risk: diff.RiskRolling, disrupted: 2}},
+		"fewer replicas":       {stored: "template: a, replicas: 2", spec: "template: a, replicas: 1", want: result{risk: diff.RiskRolling, disrupted: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.policy.Now = now

@@ -7,6 +7,8 @@ package karpenter
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -146,6 +148,46 @@ func (a Addon) ClosedDocuments(name string) (string, error) {
 		return "", fmt.Errorf("encode node pool %s: %w", name, err)
 	}
 	return separator + a.find(kindNodeClass, name).text + separator + string(text), nil
+}
+
+// holdBudget allows Karpenter to replace no node for having other settings than its pool.
+var holdBudget = map[string]any{"nodes": "0", "reasons": []any{"Drifted"}}
+
+// IsHeld reports whether a pool keeps its outdated nodes; see [WithHold].
+func (a Addon) IsHeld(name string) bool {
+	disruption, _ := a.find(kindNodePool, name).Spec["disruption"].(map[string]any)
+	budgets, _ := disruption["budgets"].([]any)
+	return slices.ContainsFunc(budgets, func(budget any) bool { return reflect.DeepEqual(budget, holdBudget) })
+}
+
+// WithHold returns the addon's manifest with a disruption budget under which the named pool keeps its outdated nodes. Karpenter still
+// adds nodes, and removes those that are not needed. A manifest without that pool is returned as it is.
+func WithHold(manifest, name string) (string, error) {
+	text := strings.TrimSpace(ParseAddon(manifest).find(kindNodePool, name).text)
+	if text == "" {
+		return manifest, nil
+	}
+
+	var pool map[string]any
+	if err := yaml.Unmarshal([]byte(text), &pool); err != nil {
+		return "", fmt.Errorf("parse node pool %s: %w", name, err)
+	}
+	spec, _ := pool["spec"].(map[string]any) // ParseAddon skips a pool without one
+
+	// The CRD's defaults apply only while the fields are missing, and it requires consolidateAfter.
+	disruption := map[string]any{"consolidateAfter": "0s", "budgets": []any{map[string]any{"nodes": "10%"}}}
+	own, _ := spec["disruption"].(map[string]any)
+	maps.Copy(disruption, own)
+
+	budgets, _ := disruption["budgets"].([]any)
+	disruption["budgets"] = append(budgets, holdBudget)
+	spec["disruption"] = disruption
+
+	held, err := yaml.Marshal(pool)
+	if err != nil {
+		return "", fmt.Errorf("encode node pool %s: %w", name, err)
+	}
+	return strings.Replace(manifest, text, strings.TrimSpace(string(held)), 1), nil
 }
 
 // InstancesOf returns the active instances that Karpenter would terminate if a pool of the addon were deleted.

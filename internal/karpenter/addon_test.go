@@ -42,3 +42,28 @@ spec:
 		}
 	}
 }
+
+func TestAHoldChangesOnlyTheBudgetsOfItsPool(t *testing.T) {
+	pool := func(name string) string {
+		return "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: " + name + "}\nspec:\n  template: {spec: {expireAfter: 720h}}\n"
+	}
+	manifest := pool("a") + "---\n" + pool("b")
+
+	text, err := WithHold(manifest, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	held := ParseAddon(text)
+	if !held.IsHeld("a") || held.IsHeld("b") {
+		t.Errorf("want only the pool a held in:\n%s", text)
+	}
+	if held.Pool("a") != ParseAddon(manifest).Pool("a") {
+		t.Error("the hold has changed the pool's template, so its nodes would drift")
+	}
+
+	const want = "map[budgets:[map[nodes:10%] map[nodes:0 reasons:[Drifted]]] consolidateAfter:0s]"
+	if got := fmt.Sprint(held.find(kindNodePool, "a").Spec["disruption"]); got != want {
+		t.Errorf("disruption = %s, want %s", got, want)
+	}
+}

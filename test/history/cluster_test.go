@@ -232,6 +232,8 @@ type group struct {
 	hasHook bool
 	// forbidsDisruption means that a node pool has a disruption budget of zero.
 	forbidsDisruption bool
+	// keepsDrifted means that it has such a budget for drift.
+	keepsDrifted bool
 
 	change change
 }

@@ -195,6 +195,12 @@ func (k *karpenter) applyChannel() {
 	}
 }
 
+// A disruptionBudget without reasons applies to all.
+type disruptionBudget struct {
+	Nodes   string
+	Reasons []string
+}
+
 func (k *karpenter) readPools(addon string) (pools []*group) {
 	userData := map[string]string{}
 	for text := range strings.SplitSeq(addon, "\n---\n") {
@@ -206,7 +212,7 @@ func (k *karpenter) readPools(addon string) (pools []*group) {
 				Template   struct{ Type string }
 				Limits     struct{ Nodes, CPU string }
 				Replicas   int
-				Disruption struct{ Budgets []struct{ Nodes string } }
+				Disruption struct{ Budgets []disruptionBudget }
 			}
 		}
 		k.cluster.must(yaml.Unmarshal([]byte(text), &object))
@@ -224,6 +230,9 @@ func (k *karpenter) readPools(addon string) (pools []*group) {
 		pool.Min = object.Spec.Replicas
 		pool.Max = limit
 		pool.forbidsDisruption = len(object.Spec.Disruption.Budgets) > 0 && object.Spec.Disruption.Budgets[0].Nodes == "0"
+		pool.keepsDrifted = slices.ContainsFunc(object.Spec.Disruption.Budgets, func(budget disruptionBudget) bool {
+			return budget.Nodes == "0" && slices.Contains(budget.Reasons, "Drifted")
+		})
 		pool.Launches = awssim.Template{Type: object.Spec.Template.Type, Image: poolImage, UserData: userData[name]}
 		pool.userData = userData[name]
 		pools = append(pools, pool)
@@ -252,7 +261,7 @@ func (k *karpenter) provision(pool *group) {
 	}
 
 	hasPending := slices.ContainsFunc(c.kube.Pods(appNamespace), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })
-	needsReplacement := c.count(pool, (*instance).isDrifted) > 0 && !k.hasRoom(pool)
+	needsReplacement := c.count(pool, (*instance).isDrifted) > 0 && !pool.keepsDrifted && !k.hasRoom(pool)
 	if size < pool.Min || (pool.Min == 0 && hasPending) || needsReplacement {
 		k.launch(pool)
 	}
@@ -302,7 +311,7 @@ func (k *karpenter) manage(i *instance) {
 	// The default disruption budget is one node, for a pool of this size.
 	isBusy := c.count(pool, func(other *instance) bool { return other.stays() && other.isDisrupted }) > 0
 	isIdle := pool.Min == 0 && time.Since(i.joinedAt) >= consolidateAfter && c.kube.podsOn(i) == 0
-	isReplaced := i.isDrifted() && k.hasRoom(pool) && c.kube.maxUnavailable > 0
+	isReplaced := i.isDrifted() && !pool.keepsDrifted && k.hasRoom(pool) && c.kube.maxUnavailable > 0
 	if !isBusy && !pool.forbidsDisruption && (isIdle || isReplaced) {
 		k.disrupt(i)
 	}
@@ -364,6 +373,8 @@ func (k *karpenter) difference(includes func(*group) bool) string {
 			return pool.name + " still exists"
 		case pool.Max != want.Max, pool.Launches.Type != want.Node.Type, pool.Launches.UserData != c.operator.wanted(pool).UserData:
 			return pool.name + " has another NodePool than Git"
+		case pool.keepsDrifted != want.Held:
+			return pool.name + " is not held as in Git"
 		case marked > 0 && !want.Held:
 			return pool.name + " has outdated instances"
 		}
@@ -374,7 +385,7 @@ func (k *karpenter) difference(includes func(*group) bool) string {
 func hidesDriftedNode(c *cluster, i *instance) string {
 	shown := c.status
 	isMentioned := slices.ContainsFunc(shown.Notices, func(notice condition.Condition) bool {
-		return notice.Is(condition.NodesLeftToKarpenter) || (notice.Is(condition.NodesHeld) && i.needsUpdate)
+		return notice.Is(condition.NodesLeftToKarpenter) || (notice.Is(condition.NodesHeld) && (i.needsUpdate || c.operator.head().Groups[i.group.name].Held))
 	})
 	if !i.isDrifted() || shown.Sync != status.Synced || isMentioned || !c.isAPIUp() {
 		return ""

@@ -194,6 +194,9 @@ func adjustToStore(c desired.Cluster, state actual.State, karpenterPaths []strin
 		}
 	}
 
+	if c.Topology, err = holdNodePools(c, karpenterPaths); err != nil {
+		return topology.Topology{}, topology.Topology{}, fmt.Errorf("hold the nodes of Karpenter's groups: %w", err)
+	}
 	if c.Topology, err = retainNodePools(c, state, karpenterPaths); err != nil {
 		return topology.Topology{}, topology.Topology{}, fmt.Errorf("retain the node pools of deleted groups: %w", err)
 	}

@@ -60,14 +60,42 @@ func retainNodePools(c desired.Cluster, state actual.State, paths []string) (top
 		return c.Topology, nil
 	}
 	addon.Content += retained
+	return withKarpenterAddon(c.Topology, addon)
+}
 
+// holdNodePools returns the desired topology with an addon in which the pools of held groups keep their outdated nodes. Karpenter does
+// not know drainAndTerminate, and would replace them as soon as it gets a change.
+func holdNodePools(c desired.Cluster, paths []string) (_ topology.Topology, err error) {
+	if len(paths) == 0 {
+		return c.Topology, nil
+	}
+
+	addon := fileOf(c.Topology, paths[0])
+	rendered := addon.Content
+	for _, pool := range topology.NodePoolsIn(c.Rolling) {
+		if !c.Rolling[pool].Held {
+			continue
+		}
+		if addon.Content, err = karpenter.WithHold(addon.Content, pool.Name); err != nil {
+			return topology.Topology{}, err
+		}
+	}
+
+	if addon.Content == rendered {
+		return c.Topology, nil
+	}
+	return withKarpenterAddon(c.Topology, addon)
+}
+
+// withKarpenterAddon returns the topology with an edited addon.
+func withKarpenterAddon(want topology.Topology, addon topology.StoreFile) (topology.Topology, error) {
 	// The control plane applies an addon only if its hash in the channel changes.
 	hash := fmt.Sprintf("manifestHash: %x", sha256.Sum256([]byte(addon.Content)))
-	channel := fileOf(c.Topology, topology.BootstrapChannel)
+	channel := fileOf(want, topology.BootstrapChannel)
 	channel.Content = karpenterEntry.ReplaceAllStringFunc(channel.Content, func(entry string) string {
 		return manifestHashField.ReplaceAllString(entry, hash)
 	})
-	return replaceResources(c.Topology, nil, addon, channel)
+	return replaceResources(want, nil, addon, channel)
 }
 
 // bundleKarpenterFiles merges Karpenter's files into one resource, in both the desired and the observed topology, so that a
