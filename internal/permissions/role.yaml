@@ -13,16 +13,29 @@ Parameters:
     Default: ""
     Description: >-
       The service account issuer of the cluster in which Quorate runs, without https://. IAM must have it as an identity provider.
-      If it and EKSCluster are empty, the role trusts the principals of this account that may call sts:AssumeRole.
     AllowedPattern: "[A-Za-z0-9._/-]*"
+  Principal:
+    Type: String
+    Default: ""
+    Description: >-
+      The ARN of the IAM user or role that may assume the role, if EKSCluster and OIDCProvider are empty. It must exist.
+    AllowedPattern: "(arn:[a-z-]+:iam::[0-9]{12}:(user|role)/[A-Za-z0-9_+=,.@/-]+)?"
   ServiceAccount:
     Type: String
     Default: quorate:quorate
     Description: The service account of Quorate, as NAMESPACE:NAME.
     AllowedPattern: "[a-z0-9-]+:[a-z0-9.-]+"
+Rules:
+  NamesWhomToTrust:
+    Assertions:
+      - Assert: !Or
+          - !Not [!Equals [!Ref EKSCluster, ""]]
+          - !Not [!Equals [!Ref OIDCProvider, ""]]
+          - !Not [!Equals [!Ref Principal, ""]]
+        AssertDescription: Say who may assume the role, with one of the parameters EKSCluster, OIDCProvider and Principal.
 Conditions:
   UsesPodIdentity: !Not [!Equals [!Ref EKSCluster, ""]]
-  TrustsAccount: !Equals [!Ref OIDCProvider, ""]
+  TrustsPrincipal: !Equals [!Ref OIDCProvider, ""]
 Outputs:
   RoleARN:
     Value: !GetAtt Role.Arn
@@ -45,12 +58,12 @@ Resources:
                   aws:RequestTag/kubernetes-service-account: !Select [1, !Split [":", !Ref ServiceAccount]]
         # These are strings, because CloudFormation substitutes nothing in the key of a map.
         - !If
-          - TrustsAccount
+          - TrustsPrincipal
           - !Sub |
             {"Version": "2012-10-17", "Statement": [{
               "Effect": "Allow",
               "Action": "sts:AssumeRole",
-              "Principal": {"AWS": "arn:${AWS::Partition}:iam::${AWS::AccountId}:root"}
+              "Principal": {"AWS": "${Principal}"}
             }]}
           - !Sub |
             {"Version": "2012-10-17", "Statement": [{
