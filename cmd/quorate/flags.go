@@ -67,7 +67,8 @@ func addAccessFlags(cmd *cobra.Command, useKeys bool) func() access.Config {
 	addGroupedFlags(cmd, groupAWSAccess, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.Role, "role-arn", "", "IAM role to assume for the cluster's account")
 		f.StringToStringVar(&cfg.Roles, "cluster-role-arn", nil,
-			"IAM role to assume for one cluster, overriding --role-arn, as `CLUSTER=ARN`; may be repeated")
+			"IAM role to assume for one cluster, overriding --role-arn, as `CLUSTER=ARN`; may be repeated. "+
+				"Each new cluster then needs one, which may be empty")
 		f.StringVar(&cfg.ExternalID, "external-id", "", externalIDUsage)
 		f.StringToStringVar(&cfg.ExternalIDs, "cluster-external-id", nil,
 			"external ID for one cluster's role, overriding --external-id, as `CLUSTER=ID`; may be repeated")

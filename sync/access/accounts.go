@@ -81,6 +81,13 @@ func (a *Accounts) AccountOf(cluster desired.Cluster) Account {
 	}
 }
 
+// isAccountAssumed reports whether some clusters are mapped to roles, and the named one is not. An empty role maps a cluster to the
+// default credentials.
+func (a *Accounts) isAccountAssumed(cluster string) bool {
+	_, isMapped := a.cfg.Roles[cluster]
+	return len(a.cfg.Roles) > 0 && !isMapped
+}
+
 // awsOptions returns the options for read-only AWS clients that use the cluster's role in the given region.
 func (a *Accounts) awsOptions(cluster, region string) awsapi.Options {
 	account := a.AccountOf(desired.Cluster{Name: cluster, Region: region})

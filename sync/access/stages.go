@@ -63,6 +63,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 				account, err := p.lookupAccount(ctx, conn.reader.STS, cluster.Name)
 				return account.ID, err
 			},
+			IsAccountAssumed: p.isAccountAssumed(cluster.Name),
 			IsResourceGone: func(ctx context.Context, id string) (bool, error) {
 				return discovery.IsResourceGone(ctx, conn.reader, id)
 			},

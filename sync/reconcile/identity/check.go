@@ -24,6 +24,8 @@ import (
 type Checker struct {
 	// Account returns the ID of the AWS account that the credentials belong to.
 	Account func(ctx context.Context) (string, error)
+	// IsAccountAssumed is set if other clusters have their own roles, and this one gets the default credentials for lack of one.
+	IsAccountAssumed bool
 	// IsResourceGone requests a resource by its ID, and reports whether it no longer exists.
 	IsResourceGone func(ctx context.Context, id string) (bool, error)
 	// Stores opens kops state stores. Store opens the cluster's folder of Quorate's state.
@@ -81,6 +83,12 @@ func (k *Checker) Check(
 
 	result := Result{Identity: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}, known: &known}
 	result.addOutcome(location)
+
+	// A refusal also keeps the account out of the record, so the cluster can still be given any role.
+	isNew := len(known.Volumes) == 0 && !hasVolumesOrVPC(state)
+	if k.IsAccountAssumed && isNew && !cluster.Policy.Deletion {
+		result.Refused[findVPC(cluster)] = condition.Of(condition.AccountNotChosen, "cluster", cluster.Name, "observed", observed.Account)
+	}
 
 	var unlisted []string
 	switch {
@@ -230,11 +238,6 @@ func (k *Checker) checkLocation(
 		}
 	}
 
-	var ref topology.Ref // of the only VPC
-	for _, vpc := range topology.Of[topology.VPC](cluster.Topology) {
-		ref = vpc.Ref()
-	}
-
 	request := confirmLoss(loss)
 	if request.Confirmed {
 		return lossOutcome{givenUp: loss.IDs}, nil
@@ -243,6 +246,7 @@ func (k *Checker) checkLocation(
 		return lossOutcome{}, condition.Fail(failure.Reason.Suffix(" (only if " + known.VPC + " is lost for good: " + request.Line() + ")"))
 	}
 
+	ref := findVPC(cluster)
 	refused := map[topology.Ref]condition.Condition{}
 	if loss.Deleted {
 		refused[ref] = condition.Of(condition.VPCLost, "vpc", known.VPC, "confirm", request.Value)
@@ -250,6 +254,14 @@ func (k *Checker) checkLocation(
 		refused[ref] = condition.Of(condition.VPCMismatch, "known", known.VPC, "observed", observed.VPC, "confirm", request.Value)
 	}
 	return lossOutcome{refused: refused}, nil
+}
+
+// findVPC returns the cluster's only VPC.
+func findVPC(cluster desired.Cluster) (ref topology.Ref) {
+	for _, vpc := range topology.Of[topology.VPC](cluster.Topology) {
+		ref = vpc.Ref()
+	}
+	return ref
 }
 
 // checkVolumes refuses to recreate a lost etcd volume without a confirmation, because it may have had the only copy of the data.

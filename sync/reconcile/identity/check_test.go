@@ -26,12 +26,13 @@ const clusterName = "ha.example.com"
 
 // fixture fakes AWS for a cluster with three control-plane nodes. Its state store is a local folder.
 type fixture struct {
-	t               *testing.T
-	cluster         desired.Cluster
-	account         string
-	existing        map[string]bool         // IDs that a lookup by ID finds
-	listed          map[topology.Ref]string // IDs that AWS lists as the cluster's resources
-	auditedIdentity Identity
+	t                *testing.T
+	cluster          desired.Cluster
+	account          string
+	existing         map[string]bool         // IDs that a lookup by ID finds
+	listed           map[topology.Ref]string // IDs that AWS lists as the cluster's resources
+	auditedIdentity  Identity
+	isAccountAssumed bool
 	// confirmedLost are the IDs whose loss is confirmed.
 	confirmedLost []string
 }
@@ -95,9 +96,10 @@ func (f *fixture) Open(ctx context.Context, url string) (kopsstore.Store, error)
 func (f *fixture) reconcile() (refused []string, err error) {
 	f.t.Helper()
 	checker := &Checker{
-		Account:        func(context.Context) (string, error) { return f.account, nil },
-		IsResourceGone: func(_ context.Context, id string) (bool, error) { return !f.existing[id], nil },
-		Stores:         f,
+		Account:          func(context.Context) (string, error) { return f.account, nil },
+		IsResourceGone:   func(_ context.Context, id string) (bool, error) { return !f.existing[id], nil },
+		Stores:           f,
+		IsAccountAssumed: f.isAccountAssumed,
 		Store: func(context.Context, desired.Cluster) (*state.Store, error) {
 			return state.New(fileNotes{fixture: f}, clusterName+"/"), nil
 		},
@@ -181,6 +183,21 @@ func TestCheckComparesAWSWithTheRecordedIdentity(t *testing.T) {
 			f.expect(c.want) // the next reconcile must give the same result
 		})
 	}
+}
+
+func TestANewClusterIsNotCreatedInAnAccountThatNoOneChose(t *testing.T) {
+	f := newFixture(t)
+	f.isAccountAssumed = true
+	f.expect("--cluster-role-arn " + clusterName)
+
+	// The refusal has not tied the cluster to the default account.
+	f.isAccountAssumed = false
+	f.account = "222222222222"
+	f.expect("")
+
+	existing := newFixture(t).createResources()
+	existing.isAccountAssumed = true
+	existing.expect("")
 }
 
 func TestRecreatedVolumeReplacesTheRecordedOne(t *testing.T) {
