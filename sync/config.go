@@ -110,6 +110,8 @@ type WebConfig struct {
 	HostNames []string
 	// SignIn configures authentication. If it is nil, only the local host may see the UI.
 	SignIn *web.SignIn
+	// LocalOperators lets the users of the local host pause and resume without sign-in.
+	LocalOperators bool
 }
 
 // Listeners are callbacks that observe the service. They are called from many goroutines. Each is optional, and none can affect

@@ -35,16 +35,17 @@ func (s *Service) startWebServer() (stop func(), err error) {
 func (s *Service) WebHandler(hostNames ...string) http.Handler {
 	cfg := s.cfg.Web
 	return web.Handler(web.Config{
-		Health:    s.health,
-		Board:     s.board,
-		Plans:     s.plans,
-		Metrics:   s.metrics.Handler(),
-		PublicURL: cfg.PublicURL,
-		SignIn:    cfg.SignIn,
-		Check:     s.RequestCheck,
-		HostNames: slices.Concat(hostNames, cfg.HostNames),
-		Pause:     s.newPauseHandler((*state.Store).SetPause),
-		Resume:    s.newPauseHandler((*state.Store).Resume),
+		Health:         s.health,
+		Board:          s.board,
+		Plans:          s.plans,
+		Metrics:        s.metrics.Handler(),
+		PublicURL:      cfg.PublicURL,
+		SignIn:         cfg.SignIn,
+		LocalOperators: cfg.LocalOperators,
+		Check:          s.RequestCheck,
+		HostNames:      slices.Concat(hostNames, cfg.HostNames),
+		Pause:          s.newPauseHandler((*state.Store).SetPause),
+		Resume:         s.newPauseHandler((*state.Store).Resume),
 	})
 }
 

@@ -171,8 +171,8 @@ func checkRateLimit(share float64) error {
 // checkPlanRoles fails if --plan-role-arn is set, but a cluster with its own IAM role in roles has no --plan-cluster-role-arn.
 // Pull requests for that cluster would otherwise be planned with a role that can write.
 func checkPlanRoles(roles map[string]string, plans sync.PullRequestConfig) error {
-	for cluster := range roles {
-		if plans.Role != "" && plans.Roles[cluster] == "" {
+	for cluster, role := range roles {
+		if role != "" && plans.Role != "" && plans.Roles[cluster] == "" {
 			return fmt.Errorf("--plan-role-arn does not cover a cluster with its own role: add --plan-cluster-role-arn %s=ARN", cluster)
 		}
 	}
@@ -198,12 +198,13 @@ func addPullRequestFlags(cmd *cobra.Command, cfg *sync.PullRequestConfig) {
 
 // webFlags are the flags of the UI, the health probes and the metrics.
 type webFlags struct {
-	listen       string
-	rawPublicURL string
-	hostNames    []string
-	signIn       web.SignIn
-	secretFile   string
-	publicURL    *url.URL // rawPublicURL, once the flags are validated
+	listen         string
+	rawPublicURL   string
+	hostNames      []string
+	signIn         web.SignIn
+	secretFile     string
+	localOperators bool
+	publicURL      *url.URL // rawPublicURL, once the flags are validated
 }
 
 func (w *webFlags) addFlags(cmd *cobra.Command) {
@@ -220,6 +221,7 @@ func (w *webFlags) addFlags(cmd *cobra.Command) {
 		f.StringVar(&w.signIn.GroupsClaim, "oidc-groups-claim", "groups", "OIDC claim that lists a user's groups")
 		f.StringSliceVar(&w.signIn.Viewers, "viewers", nil, "groups that may view the web UI; \"*\" allows every signed-in user")
 		f.StringSliceVar(&w.signIn.Operators, "operators", nil, "groups that may also press Check now, Pause and Resume")
+		f.BoolVar(&w.localOperators, "local-operators", false, "without sign-in, let every user of this host press Pause and Resume")
 		f.StringSliceVar(&w.hostNames, "listen-name", nil,
 			"additional host name that the web UI accepts, besides localhost, IP addresses and the host of --public-url")
 	})
@@ -234,7 +236,7 @@ func (w *webFlags) addFlags(cmd *cobra.Command) {
 }
 
 func (w *webFlags) webConfig() sync.WebConfig {
-	cfg := sync.WebConfig{Address: w.listen, PublicURL: w.publicURL, HostNames: w.hostNames}
+	cfg := sync.WebConfig{Address: w.listen, PublicURL: w.publicURL, HostNames: w.hostNames, LocalOperators: w.localOperators}
 	if w.signIn.Issuer != "" {
 		w.signIn.Secret = func() (string, error) { return host.ReadSecret(w.secretFile) }
 		cfg.SignIn = &w.signIn
@@ -245,7 +247,7 @@ func (w *webFlags) webConfig() sync.WebConfig {
 // listenerFlags have no effect without --listen.
 var listenerFlags = []string{
 	"public-url", "oidc-issuer", "oidc-client-id", "oidc-client-secret-file",
-	"oidc-groups-claim", "viewers", "operators", "listen-name",
+	"oidc-groups-claim", "viewers", "operators", "local-operators", "listen-name",
 }
 
 // validateListen returns an error for each flag of the UI that is given without --listen.
@@ -272,6 +274,8 @@ func (w *webFlags) validateSignIn() error {
 	switch {
 	case !hasOIDCFlag && groups == 0:
 		return nil
+	case w.localOperators:
+		return errors.New("--local-operators has no effect with sign-in; use --operators")
 	case slices.Contains(oidcFlags, "") || w.rawPublicURL == "":
 		return errors.New("sign-in needs --oidc-issuer, --oidc-client-id, --oidc-client-secret-file and --public-url")
 	case groups == 0:

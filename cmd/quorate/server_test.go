@@ -45,6 +45,8 @@ func serveUI(t *testing.T) (url string, actions chan string) {
 		Check:   func(cluster, _ string) { actions <- "check " + cluster },
 		Pause:   record("pause"),
 		Resume:  record("resume"),
+
+		LocalOperators: true,
 	}))
 	t.Cleanup(server.Close)
 	return server.URL, actions
@@ -148,7 +150,7 @@ func TestResumeReturnsOnceTheStatusHasFollowed(t *testing.T) {
 				board.SetPause(name, nil)
 				return pause, nil
 			}
-			handler := web.Handler(web.Config{Board: board, Metrics: http.NotFoundHandler(), Pause: resume, Resume: resume})
+			handler := web.Handler(web.Config{Board: board, Metrics: http.NotFoundHandler(), Pause: resume, Resume: resume, LocalOperators: true})
 
 			// The reconcile ends after the third request: the first read, the resume, and one read that still finds the pause.
 			var requests atomic.Int32

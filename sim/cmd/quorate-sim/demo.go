@@ -91,7 +91,7 @@ func serveDemo(ctx context.Context, s demo.ServiceConfig, kops *rendering.Render
 		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: s.Repository, Branch: "main"}, Path: s.Path},
 		Schedule:   s.Pace, StateDir: s.State, Version: version, Log: log,
 		Access:    access.Config{UseKeys: true, RequireKeys: true, Proxy: s.Proxy, Environment: access.Environment{Renderer: kops, Schema: access.KopsSchema(ctx)}},
-		Web:       sync.WebConfig{Address: "127.0.0.1:0"},
+		Web:       sync.WebConfig{Address: "127.0.0.1:0", LocalOperators: true},
 		Listeners: sync.Listeners{OnPlan: s.OnPlan, OnStep: s.Progress, OnResult: s.OnResult, OnStatus: s.OnStatus, OnListen: s.OnPages},
 	})
 	if err != nil {

@@ -16,9 +16,17 @@ var publicPaths = []string{"/healthz", "/readyz", "/metrics", "/assets/style.css
 
 // A user is the authenticated sender of a request. Name is empty if sign-in is not configured.
 type user struct {
-	Name     string
+	Name string
+	// Operator is set if the user may pause and resume.
 	Operator bool
+	// Local is set for a user of this host, without sign-in.
+	Local bool
 }
+
+// MayCheck reports whether the user may start a reconcile, which does only what the next poll or drift check would do anyway.
+func (u user) MayCheck() bool { return u.Operator || u.Local }
+
+func (u user) mayPause() bool { return u.Operator }
 
 // userKey is the context key for the user of a request.
 type userKey struct{}
@@ -32,8 +40,9 @@ func withUser(r *http.Request, u user) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), userKey{}, u))
 }
 
-// requireLoopback is the access control without sign-in. Clients on this host are operators. Other clients get only publicPaths.
-func requireLoopback(next http.Handler) http.Handler {
+// requireLoopback is the access control without sign-in. Other clients than those on this host get only publicPaths. Any account on
+// the host can connect, also one without access to AWS or Git, so local clients are operators only with [Config.LocalOperators].
+func (c Config) requireLoopback(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !slices.Contains(publicPaths, r.URL.Path) && !netutil.IsLocal(r) {
 			const message = "Without sign-in, the UI is only served to localhost, and not through a proxy. " +
@@ -41,7 +50,7 @@ func requireLoopback(next http.Handler) http.Handler {
 			http.Error(w, message, http.StatusForbidden)
 			return
 		}
-		next.ServeHTTP(w, withUser(r, user{Operator: true}))
+		next.ServeHTTP(w, withUser(r, user{Operator: c.LocalOperators, Local: true}))
 	})
 }
 

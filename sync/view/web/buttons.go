@@ -27,14 +27,14 @@ type button func(r *http.Request, cluster string) (replaced *state.Pause, err er
 // isCommand reports whether a request comes from quorate --server, and not from a browser.
 func isCommand(r *http.Request) bool { return r.Header.Get("Accept") == "text/plain" }
 
-// operatorAction returns the handler for a button on a cluster's page. The handler checks that the user is an operator, calls
+// operatorAction returns the handler for a button on a cluster's page. The handler checks that the user is allowed, calls
 // press, and redirects to that page. It responds with 404 if available is false or the cluster is unknown. A command gets 204 in
 // place of the redirect, which it could not tell from that of a proxy's sign-in.
-func (c Config) operatorAction(urls links, available bool, press button) http.HandlerFunc {
+func (c Config) operatorAction(urls links, isAllowed func(user) bool, available bool, press button) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		cluster := r.PathValue("cluster")
-		if !requestUser(r).Operator {
-			http.Error(w, "Only operators may do this, and you are a viewer.", http.StatusForbidden)
+		if who := requestUser(r); !isAllowed(who) {
+			http.Error(w, explainRefusal(who), http.StatusForbidden)
 			return
 		}
 		if why := c.Board.explainStandby(); why != "" {
@@ -66,6 +66,13 @@ func (c Config) operatorAction(urls links, available bool, press button) http.Ha
 			http.Redirect(w, r, urls.Link("clusters", cluster), http.StatusSeeOther)
 		}
 	}
+}
+
+func explainRefusal(who user) string {
+	if who.Local {
+		return "Without sign-in, this needs a service with --local-operators. With access to AWS, run the command without --server."
+	}
+	return "Only operators may do this, and you are a viewer."
 }
 
 func (c Config) handleCheck(r *http.Request, cluster string) (*state.Pause, error) {

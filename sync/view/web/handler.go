@@ -21,6 +21,8 @@ type Config struct {
 	Metrics http.Handler
 	// SignIn configures who may use the UI. If it is nil, only clients on this host may.
 	SignIn *SignIn
+	// LocalOperators lets those clients pause and resume.
+	LocalOperators bool
 	// Check, if set, starts a reconcile of the cluster at the request of the user named by.
 	Check func(cluster, by string)
 	// Pause and Resume stop and continue all changes to a cluster, and return once the state store has recorded that. They are
@@ -48,16 +50,16 @@ func Handler(cfg Config) http.Handler {
 	}
 
 	mux.HandleFunc("GET /api/events", cfg.Board.serveEvents)
-	mux.HandleFunc("POST /clusters/{cluster}/check", cfg.operatorAction(urls, cfg.Check != nil, cfg.handleCheck))
-	mux.HandleFunc("POST /clusters/{cluster}/pause", cfg.operatorAction(urls, cfg.Pause != nil, cfg.handlePause))
-	mux.HandleFunc("POST /clusters/{cluster}/resume", cfg.operatorAction(urls, cfg.Resume != nil, cfg.handleResume))
+	mux.HandleFunc("POST /clusters/{cluster}/check", cfg.operatorAction(urls, user.MayCheck, cfg.Check != nil, cfg.handleCheck))
+	mux.HandleFunc("POST /clusters/{cluster}/pause", cfg.operatorAction(urls, user.mayPause, cfg.Pause != nil, cfg.handlePause))
+	mux.HandleFunc("POST /clusters/{cluster}/resume", cfg.operatorAction(urls, user.mayPause, cfg.Resume != nil, cfg.handleResume))
 
 	for _, v := range cfg.views() {
 		mux.HandleFunc("GET "+cmp.Or(v.pagePath, v.path), urls.serveHTML(v))
 		mux.HandleFunc("GET /api"+v.path, urls.serveJSON(v))
 	}
 
-	authorize := requireLoopback
+	authorize := cfg.requireLoopback
 	if cfg.SignIn != nil {
 		auth := &authenticator{SignIn: *cfg.SignIn, links: urls, sessions: map[string]session{}}
 		authorize = auth.requireSignIn

@@ -1,13 +1,17 @@
 package web
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/sync/state"
 )
 
-func TestWithoutSignInOnlyTwoAddressesAreOperators(t *testing.T) {
-	handler := requireLoopback(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+func TestWithoutSignInOnlyTwoAddressesAreServed(t *testing.T) {
+	handler := Config{}.requireLoopback(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	for from, want := range map[string]int{
 		"127.0.0.1:4711":          http.StatusOK,
 		"[::1]:4711":              http.StatusOK,
@@ -36,7 +40,7 @@ func TestAForwardedRequestIsNeverLocal(t *testing.T) {
 		{name: "the proxy only passes on the public name", host: "quorate.example.com"},
 	}
 
-	handler := requireLoopback(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	handler := Config{}.requireLoopback(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			request := httptest.NewRequest(http.MethodPost, "http://"+tt.host+"/clusters/ha.example.com/pause", nil)
@@ -51,5 +55,39 @@ func TestAForwardedRequestIsNeverLocal(t *testing.T) {
 				t.Errorf("status = %d, want %d", response.Code, http.StatusForbidden)
 			}
 		})
+	}
+}
+
+func TestALocalUserPausesAndResumesOnlyWithTheRight(t *testing.T) {
+	for _, isGranted := range []bool{false, true} {
+		calls := 0
+		change := func(context.Context, string, state.Request) (*state.Pause, error) {
+			calls++
+			return nil, nil
+		}
+		handler := Handler(Config{
+			Health: newHealthy(t), Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(),
+			Check: func(string, string) {}, Pause: change, Resume: change, LocalOperators: isGranted,
+		})
+
+		for action, isAllowed := range map[string]bool{"check": true, "pause": isGranted, "resume": isGranted} {
+			request := httptest.NewRequest(http.MethodPost, "http://localhost/clusters/"+ha+"/"+action, strings.NewReader("reason=sale"))
+			request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			request.RemoteAddr = "127.0.0.1:4711"
+			response := httptest.NewRecorder()
+
+			handler.ServeHTTP(response, request)
+			if isRefused := response.Code == http.StatusForbidden; isRefused == isAllowed {
+				t.Errorf("%s, with the right %t: status = %d", action, isGranted, response.Code)
+			}
+		}
+		if hasActed := calls > 0; hasActed != isGranted {
+			t.Errorf("with the right %t, the pause was changed %d times", isGranted, calls)
+		}
+
+		page := get(t, handler, "/clusters/"+ha).Body.String()
+		if hasButton := strings.Contains(page, "<button>Pause"); hasButton != isGranted {
+			t.Errorf("with the right %t, the page has the button Pause: %t", isGranted, hasButton)
+		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 func TestAStandbyDoesNotDenyThatThereAreClusters(t *testing.T) {
 	board := NewBoard()
-	handler := Handler(Config{Board: board, Health: &Health{}, Metrics: http.NotFoundHandler()})
+	handler := Handler(Config{Board: board, Health: &Health{}, Metrics: http.NotFoundHandler(), LocalOperators: true})
 
 	for _, isStandby := range []bool{true, false} {
 		board.SetStandby(isStandby)
