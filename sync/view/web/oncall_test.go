@@ -137,7 +137,7 @@ func TestBrowserAnswersCheckNow(t *testing.T) {
 func TestBrowserNamesAReplacedPauseAndOffersResumeFirst(t *testing.T) {
 	earlier := &state.Pause{Reason: "the <b>sale</b>", By: "ada", Since: noon}
 	change := func(context.Context, string, state.Request) (*state.Pause, error) { return earlier, nil }
-	page, board := openCluster(t, observeWorkers("i-1"), Config{Pause: change, Resume: change})
+	page, board := openCluster(t, observeWorkers("i-1"), Config{Pause: change, Resume: change, LocalOperators: true})
 	address := fmt.Sprint(page.Eval("location.href"))
 
 	// The service has yet to notice the earlier pause.
