@@ -219,6 +219,7 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	planned.keepHaltedTemplates()
 	planned.confirmInternetLoss()
 	planned.noteChangedSecrets()
+	planned.keepRestoredFiles()
 	if err := p.planRotation(ctx, planned); err != nil {
 		return err
 	}
