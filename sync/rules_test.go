@@ -587,7 +587,7 @@ func (b *fakeAWS) ClusterStore(_ context.Context, c desired.Cluster) (*state.Sto
 
 func (b *fakeAWS) Get(_ context.Context, key string) ([]byte, string, error) {
 	if strings.HasSuffix(key, "/identity.json") {
-		return []byte("{}"), "new", nil
+		return []byte(`{"formatVersion":2}`), "new", nil
 	}
 	if data, saved := b.settings.Load(key); saved {
 		return data.([]byte), "new", nil

@@ -113,6 +113,15 @@ need a commit.
 			return fmt.Errorf("%s may still be paused: %w", found.name, err)
 		}
 
+		// A service of 0.2.0 drops the record of a resume, and never removes the copy that quorate apply has made. A newer one does, so
+		// it is no error that the role for on call may not.
+		if ended != nil && ended.IsLost {
+			_ = records.CopyPause(ctx, found.store, state.Pauses{
+				PauseState: state.PauseState{Resumed: ended.Since},
+				PauseCopy:  state.PauseCopy{SeenPause: ended},
+			})
+		}
+
 		if ended != nil {
 			fmt.Fprintf(out, "Ended the pause of %s: %s\n", found.name, ended)
 		} else {

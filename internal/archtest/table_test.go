@@ -310,6 +310,7 @@ var importRules = map[string]importRule{
 	"sync/pauses": {
 		[]string{
 			"desired", "internal/topology", "internal/watchdog", "sync/access", "sync/audit/recording", "sync/leader", "sync/state",
+			"sync/reconcile/records",
 			"sync/view/web",
 		},
 		"it watches pauses, and reaches the loop through an interface of its own",
@@ -390,7 +391,7 @@ var importRules = map[string]importRule{
 			"internal/kopsbin", "internal/kopskeyset", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/lists", "internal/prices",
 			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
-			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules", "sync/upkeep",
+			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules", "sync/state", "sync/upkeep",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},

@@ -73,6 +73,7 @@ func MarshalIndent(name string, value any) ([]byte, error) {
 // Unmarshal decodes a document of this or an earlier format into value. name is its path, whose last element selects the migration.
 //
 // The error names the document, and satisfies [IsTooNew] or [IsDamaged]. If a newer release wrote the document, value is unchanged.
+// A document that is {}, or lacks one of the [RequiredKeys], is damaged: its zero value would say that nothing forbids a change.
 func Unmarshal[T any](name string, data []byte, value *T) error {
 	// The version comes first, because the rest of a newer document may have any shape.
 	var header *struct {
@@ -85,6 +86,9 @@ func Unmarshal[T any](name string, data []byte, value *T) error {
 	if header == nil {
 		return damaged(name, errors.New("it is null"))
 	}
+	if isEmptyObject(data) {
+		return damaged(name, errors.New("it is empty")) // even a document without content has its version
+	}
 	if header.Version > Version {
 		return condition.Fail(tooNew(name, header.Version))
 	}
@@ -95,8 +99,18 @@ func Unmarshal[T any](name string, data []byte, value *T) error {
 		}
 	}
 
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(data, &members); err != nil {
+		return damaged(name, err)
+	}
+	for _, key := range RequiredKeys(reflect.TypeFor[T]()) {
+		if members[key] == nil {
+			return damaged(name, fmt.Errorf("it lacks the key %q", key))
+		}
+	}
+
 	if reflect.TypeFor[T]().Kind() == reflect.Map {
-		err = unmarshalMap(data, value)
+		err = unmarshalMap(members, value)
 	} else {
 		err = json.Unmarshal(data, value)
 	}
@@ -106,12 +120,24 @@ func Unmarshal[T any](name string, data []byte, value *T) error {
 	return nil
 }
 
-// unmarshalMap keeps the version from becoming an entry of the map.
-func unmarshalMap(data []byte, value any) error {
-	var members map[string]json.RawMessage
-	if err := json.Unmarshal(data, &members); err != nil {
-		return err
+func isEmptyObject(data []byte) bool { return string(bytes.Join(bytes.Fields(data), nil)) == "{}" }
+
+// RequiredKeys returns the keys that every document of a type has, because even its zero value writes them. So a key that an earlier
+// release has not always written needs omitempty or omitzero.
+func RequiredKeys(of reflect.Type) []string {
+	for of.Kind() == reflect.Pointer {
+		of = of.Elem()
 	}
+
+	// A type that does not encode as an object has no keys.
+	var members map[string]json.RawMessage
+	data, _ := json.Marshal(reflect.New(of).Interface())
+	_ = json.Unmarshal(data, &members)
+	return slices.Sorted(maps.Keys(members))
+}
+
+// unmarshalMap keeps the version from becoming an entry of the map.
+func unmarshalMap(members map[string]json.RawMessage, value any) error {
 	delete(members, versionKey)
 
 	rest, err := json.Marshal(members)

@@ -57,10 +57,32 @@ func TestOnlyNewerTagsAreRefused(t *testing.T) {
 }
 
 func TestADocumentThatIsNoObjectOfItsTypeIsDamaged(t *testing.T) {
-	for _, document := range []string{``, `null`, `[]`, `{"a":`, `{"a":"one"}`, `{"formatVersion":"2"}`} {
+	for _, document := range []string{``, `null`, `{}`, " { }\n", `[]`, `{"a":`, `{"a":"one"}`, `{"formatVersion":"2"}`} {
 		var got map[string]int
 		if err := Unmarshal("rollout.json", []byte(document), &got); !IsDamaged(err) {
 			t.Errorf("%q: got the error %v", document, err)
+		}
+	}
+}
+
+func TestADocumentThatLacksARequiredKeyIsDamaged(t *testing.T) {
+	type record struct {
+		Names []string `json:"names"`
+		Note  string   `json:"note,omitempty"`
+	}
+
+	for document, isDamaged := range map[string]bool{
+		`{"formatVersion":2,"names":["a"]}`: false,
+		`{"formatVersion":2,"names":null}`:  false,
+		`{"formatVersion":2,"name":["a"]}`:  true,
+		`{"formatVersion":1,"note":"a"}`:    true,
+		`{"formatVersion":2}`:               true,
+	} {
+		if err := Unmarshal("x.json", []byte(document), new(record)); IsDamaged(err) != isDamaged {
+			t.Errorf("%s: got the error %v", document, err)
+		}
+		if err := Unmarshal("x.json", []byte(document), new(*record)); IsDamaged(err) != isDamaged {
+			t.Errorf("%s, through a pointer: got the error %v", document, err)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func requireHash(t *testing.T, what, stored, computed string) {
 func loadManifests(t *testing.T, state formattest.State) (cluster desired.Cluster, commit string) {
 	t.Helper()
 
-	commit = load[struct{ Commit string }](t, state, "lease.json").Commit
+	commit, _ = load[map[string]any](t, state, "lease.json")["commit"].(string)
 	return buildCluster(t, state.Files["manifests/"+commit+".yaml"]), commit
 }
 
@@ -107,7 +107,10 @@ func loadHalt(t *testing.T, state formattest.State) (halted haltedState) {
 	t.Helper()
 	halted.halt = groupstatus.ParseMarks(state.Marks(formattest.Tag)[workers.Name]).Halt
 
-	applied := load[struct{ Applied struct{ Topology []byte } }](t, state, "drift.json").Applied
+	type history struct {
+		Applied struct{ Topology []byte } `json:"applied"`
+	}
+	applied := load[history](t, state, "drift.json").Applied
 	reader, err := gzip.NewReader(bytes.NewReader(applied.Topology))
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +199,10 @@ func TestFrozenRestoresAreConfirmed(t *testing.T) {
 		running := load[restore.Log](t, state, "restore.json").Last()
 		requireHash(t, "the manifests of the restore", running.Manifests, cluster.SpecDigest)
 
-		volumes := load[struct{ Volumes map[string]string }](t, state, "identity.json").Volumes
+		type identity struct {
+			Volumes map[string]string `json:"volumes"`
+		}
+		volumes := load[identity](t, state, "identity.json").Volumes
 		before := restore.ConfirmationState{
 			Scope:   cluster.Confirmations(),
 			Backup:  running.Request,

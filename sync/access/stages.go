@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 )
 
@@ -178,7 +179,15 @@ func (a *Accounts) readPause(ctx context.Context, cluster desired.Cluster) (*sta
 	if err != nil {
 		return nil, err
 	}
-	return store.Pause(ctx)
+
+	pauses, err := store.ReadPauses(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	// No reconcile may follow, as when quorate apply stops here. If the copy fails, the pause holds all the same.
+	_ = records.CopyPause(ctx, store, pauses)
+	return pauses.Current(), nil
 }
 
 func (p *Provider) etcdClient(conn connection) Etcd {

@@ -1,7 +1,7 @@
 // Package pauses notices when an operator pauses or resumes a cluster.
 //
 // A pause is a request, saved in the state store, to stop new changes to a cluster; see [state.Store.SetPause]. Safety does not
-// depend on this package, because the pause is read again before each step that disrupts the cluster.
+// depend on this package, because the pause is read again, and copied, before each step that disrupts the cluster.
 package pauses
 
 import (
@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/web"
 )
@@ -112,8 +113,8 @@ func (w *Watcher) pollPauses(ctx context.Context, seen map[string]*pauseVersion)
 
 // pauseVersion identifies what the last poll found for one cluster.
 type pauseVersion struct {
-	// since is the start of the pause. lastEvent is the ID of the newest pause or resume not yet in the audit log; it reveals a
-	// pause that began and ended between two polls.
+	// since is the start of the pause, with its reason, which changes if its record is lost. lastEvent is the ID of the newest pause
+	// or resume not yet in the audit log; it reveals a pause that began and ended between two polls.
 	since, lastEvent string
 	// handledETag is the S3 ETag of the pause document when it was last read and needed no further action. The document is not
 	// read again while the bucket's object list shows this ETag.
@@ -187,14 +188,21 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 		return false
 	}
 
-	w.Board.SetPause(cluster.Name, doc.Pause)
+	pause := doc.Current()
+	w.Board.SetPause(cluster.Name, pause)
 	if !w.Elector.IsLeader() {
 		return w.PlanOnly // any other service may yet become the leader
 	}
 
+	// The next reconcile may be far off, and the pause must not end with its record meanwhile.
+	copyErr := records.CopyPause(limited, store, doc)
+	if copyErr != nil {
+		w.Log.Debug("cannot copy the pause; the next poll tries again", "cluster", cluster.Name, "error", copyErr)
+	}
+
 	var since, lastEvent string
-	if doc.Pause != nil {
-		since = doc.Pause.Since.String()
+	if pause != nil {
+		since = pause.Since.String() + pause.Reason
 	}
 	if n := len(doc.Unaudited); n > 0 {
 		lastEvent = doc.Unaudited[n-1].ID
@@ -206,7 +214,7 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 	*seen = pauseVersion{since: since, lastEvent: lastEvent}
 
 	if len(doc.Unaudited) == 0 && doc.NewestRecord == "" {
-		return true
+		return copyErr == nil
 	}
 	if commit == "" {
 		return false // an audit record needs a commit
@@ -223,12 +231,12 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 	return false
 }
 
-// readPause returns a cluster's folder of Quorate's state, and the pause document in it.
-func (w *Watcher) readPause(ctx context.Context, cluster desired.Cluster) (*state.Store, state.PauseState, error) {
+// readPause returns a cluster's folder of Quorate's state, and the records of the pause in it.
+func (w *Watcher) readPause(ctx context.Context, cluster desired.Cluster) (*state.Store, state.Pauses, error) {
 	store, err := w.Access.ClusterStore(ctx, cluster)
 	if err != nil {
-		return nil, state.PauseState{}, err
+		return nil, state.Pauses{}, err
 	}
-	doc, err := store.PauseState(ctx)
+	doc, err := store.ReadPauses(ctx)
 	return store, doc, err
 }

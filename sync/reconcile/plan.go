@@ -40,6 +40,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 		return run, Result{Err: err}
 	}
 	result.Planned = planned
+	run.copyPause(ctx, planned.Pauses)
 	r.cfg.OnPlan(planned)
 
 	if !run.mayWrite() {

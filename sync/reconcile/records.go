@@ -16,6 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
@@ -54,6 +56,22 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 		return nil
 	}
 	return run.planner.Restorer().ResetEtcd(ctx, run.Cluster, planned.Restore, planned.Plan)
+}
+
+// copyPause keeps a pause from ending with its record. A failure is only logged, because the pause holds, and the next reconcile tries
+// again.
+func (run reconcileRun) copyPause(ctx context.Context, pauses state.Pauses) {
+	if !run.mayWrite() || pauses.NextCopy() == pauses.PauseCopy {
+		return
+	}
+
+	store, err := run.cfg.Backend.ClusterStore(ctx, run.Cluster)
+	if err == nil {
+		err = records.CopyPause(ctx, store, pauses)
+	}
+	if err != nil {
+		run.cfg.Log.Warn("cannot save that the cluster was paused or resumed", "cluster", run.Cluster.Name, "error", err)
+	}
 }
 
 // recordUnplannedStart returns a function that records, once, that the reconcile writes without a step. A failure is only logged,

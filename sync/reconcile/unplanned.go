@@ -64,6 +64,9 @@ func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request) (_ unplan
 	cluster.Policy.Paused, cluster.Policy.PausedBy = findPause(req.Cluster, stored)
 
 	run := reconcileRun{Request: req, cfg: r.cfg}
+	if storeErr == nil {
+		run.copyPause(ctx, stored.Pauses)
+	}
 	run.Cluster = cluster
 	if run.planner, err = r.cfg.Backend.Planner(ctx, cluster); err != nil {
 		return unplannedRead{}, err

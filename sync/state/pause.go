@@ -29,6 +29,8 @@ type Pause struct {
 	// By is an AWS caller ARN or a signed-in user of the UI.
 	By    string    `json:"by"`
 	Since time.Time `json:"since"`
+	// IsLost is set if only the [PauseCopy] still has the pause. Reason then says so.
+	IsLost bool `json:"-"`
 }
 
 // String returns the reason and the user who gave it, as one printable line.
@@ -59,8 +61,11 @@ type Event struct {
 // S3 has no transaction over two objects. With a document for each, a command that is killed between the writes would either stop a
 // cluster without a trace in the audit log, or record a pause that never took effect.
 type PauseState struct {
-	// Pause is nil if the cluster is not paused.
+	// Pause is nil after a resume, and if the document was lost. [Pauses.Current] tells the two apart.
 	Pause *Pause `json:"pause,omitempty"`
+	// Resumed says that every pause which began up to this time has ended. The operators' clocks may differ, so a resume is never
+	// dated before its pause, nor a pause before the last resume.
+	Resumed time.Time `json:"resumed,omitzero"`
 	// Unaudited are the events that are not in the audit log yet, oldest first.
 	Unaudited []Event `json:"unaudited,omitempty"`
 	// NewestRecord is the ID of the last audit record that a command has left, until [CollectRecords] has collected them all.
@@ -70,17 +75,17 @@ type PauseState struct {
 // Pause reads the cluster's pause from S3. It returns nil if the cluster is not paused. After an error, the caller must not start
 // a step that disrupts the cluster.
 func (s *Store) Pause(ctx context.Context) (*Pause, error) {
-	doc, err := s.PauseState(ctx)
-	return doc.Pause, err
+	pauses, err := s.ReadPauses(ctx)
+	return pauses.Current(), err
 }
 
-// PauseState reads the cluster's pause and its unaudited events in one request.
+// PauseState reads pause.json in one request. That alone does not say whether the cluster is paused; see [Store.ReadPauses].
 func (s *Store) PauseState(ctx context.Context) (PauseState, error) {
 	doc, _, err := Get[PauseState](ctx, s, pauseFile)
 	return doc, err
 }
 
-// ListPauses returns the ETag of each cluster's pause document, by cluster name. It takes one request for each 1,000 documents of
+// ListPauses returns the joined ETags of each cluster's [Pauses], by cluster name. It takes one request for each 1,000 documents of
 // any kind.
 func ListPauses(ctx context.Context, notes kopsstore.Notes) (map[string]string, error) {
 	objects, err := notes.List(ctx, "")
@@ -90,8 +95,8 @@ func ListPauses(ctx context.Context, notes kopsstore.Notes) (map[string]string, 
 
 	etags := map[string]string{}
 	for _, object := range objects {
-		if cluster, isPause := strings.CutSuffix(object.Key, "/"+pauseFile); isPause {
-			etags[cluster] = object.Digest
+		if cluster, name, _ := strings.Cut(object.Key, "/"); name == pauseFile || name == settingsFile {
+			etags[cluster] += object.Digest
 		}
 	}
 	return etags, nil
@@ -108,7 +113,11 @@ func (s *Store) SetPause(ctx context.Context, request Request) (previous *Pause,
 		previous = doc.Pause
 		isRepeat := previous != nil && previous.Reason == event.Reason && previous.By == event.By
 		if !isRepeat {
-			doc.Pause = &Pause{Reason: event.Reason, By: event.By, Since: event.Time}
+			since := later(event.Time, doc.lastResume().Add(time.Millisecond))
+			if previous != nil {
+				since = later(since, previous.Since.Add(time.Millisecond))
+			}
+			doc.Pause = &Pause{Reason: event.Reason, By: event.By, Since: since}
 			doc.appendEvent(event)
 		}
 		return nil
@@ -119,19 +128,28 @@ func (s *Store) SetPause(ctx context.Context, request Request) (previous *Pause,
 	return previous, nil
 }
 
-// Resume ends the cluster's pause and returns it. It returns nil if the cluster was not paused.
+// Resume ends the cluster's pause and returns it, also one whose record was lost. It returns nil if the cluster was not paused.
 func (s *Store) Resume(ctx context.Context, request Request) (ended *Pause, err error) {
+	copied, copyErr := s.readPauseCopy(ctx)
+
 	event := newEvent("resume", request)
 	err = update(ctx, s, pauseFile, readPauseOrKeepAside, func(doc *PauseState) error {
 		if doc.hasEvent(event) {
 			return nil
 		}
 
-		ended = doc.Pause
-		doc.Pause = nil
-		if ended != nil {
-			doc.appendEvent(event)
+		// Only a lost pause needs its copy.
+		ended = Pauses{PauseState: *doc, PauseCopy: copied}.Current()
+		if ended == nil {
+			return copyErr
 		}
+
+		doc.Pause = nil
+		doc.Resumed = later(event.Time, ended.Since)
+		if seen := copied.SeenPause; seen != nil {
+			doc.Resumed = later(doc.Resumed, seen.Since)
+		}
+		doc.appendEvent(event)
 		return nil
 	})
 	if err != nil {
@@ -153,6 +171,7 @@ func readPauseOrKeepAside(ctx context.Context, s *Store, name string) (PauseStat
 // MarkAudited removes events that have been written to the audit log.
 func (s *Store) MarkAudited(ctx context.Context, events []Event) error {
 	return Update(ctx, s, pauseFile, func(doc *PauseState) error {
+		doc.Resumed = doc.lastResume()
 		doc.Unaudited = slices.DeleteFunc(doc.Unaudited, func(event Event) bool { return containsEvent(events, event) })
 		return nil
 	})
@@ -166,6 +185,24 @@ func newEvent(action string, request Request) Event {
 		Time:    time.Now().UTC().Truncate(time.Millisecond),
 		Request: request,
 	}
+}
+
+// lastResume is [PauseState.Resumed], also after a command of 0.2.0, which leaves only the event of its resume.
+func (doc *PauseState) lastResume() time.Time {
+	last := doc.Resumed
+	for _, event := range doc.Unaudited {
+		if event.Action == "resume" {
+			last = later(last, event.Time)
+		}
+	}
+	return last
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
 // containsEvent reports whether events has one with the same ID.

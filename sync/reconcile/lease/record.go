@@ -91,7 +91,7 @@ func decodeRecord(data []byte, readErr error) (Record, error) {
 		return Record{}, readErr
 	}
 
-	record := Record{Seconds: DefaultDuration.Seconds()}
+	var record Record
 	if err := format.Unmarshal("the lease", data, &record); err != nil {
 		return Record{}, err
 	}

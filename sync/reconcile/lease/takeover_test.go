@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"math/rand/v2"
 	"strings"
@@ -59,6 +60,16 @@ func TestDeadlineCountsFromWhenTheWriteWasSent(t *testing.T) {
 	})
 }
 
+// completeRecord returns a stored lease with these keys, and all others that it requires.
+func completeRecord(t *testing.T, keys string) []byte {
+	t.Helper()
+	record := Record{Seconds: DefaultDuration.Seconds()}
+	if err := json.Unmarshal([]byte(keys), &record); err != nil {
+		t.Fatal(err)
+	}
+	return record.marshal()
+}
+
 func TestWaitForAStoredLeaseFollowsItsRecord(t *testing.T) {
 	for stored, want := range map[string]time.Duration{
 		`{"id":"x","seconds":60}`: time.Minute,
@@ -71,7 +82,7 @@ func TestWaitForAStoredLeaseFollowsItsRecord(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c, began := newClaim(1, 0), time.Now()
 			c.Parent = mustAcquire(t, &fakeObject{}, c)
-			l := mustAcquire(t, &fakeObject{data: []byte(stored)}, c)
+			l := mustAcquire(t, &fakeObject{data: completeRecord(t, stored)}, c)
 			if err := l.WaitForPreviousWrites(t.Context()); err != nil || time.Since(began) != want {
 				t.Errorf("%s: work begins after %s (%v), want %s", stored, time.Since(began), err, want)
 			}
@@ -85,9 +96,9 @@ func TestNoSettleWaitAfterTheOldLeaderLeaseExpired(t *testing.T) {
 	for leader, want := range map[string]time.Duration{`{"id":"old"}`: 0, `{"id":"old","released":true,"settled":true}`: 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newClaim(1, 0)
-			c.Parent = mustAcquire(t, &fakeObject{data: []byte(leader)}, c)
+			c.Parent = mustAcquire(t, &fakeObject{data: completeRecord(t, leader)}, c)
 			began := time.Now()
-			l := mustAcquire(t, &fakeObject{data: []byte(`{"id":"x","released":true,"parent":"old"}`)}, c)
+			l := mustAcquire(t, &fakeObject{data: completeRecord(t, `{"id":"x","released":true,"parent":"old"}`)}, c)
 			if err := l.WaitForPreviousWrites(t.Context()); err != nil || time.Since(began) != want {
 				t.Errorf("after %s: work begins after %s (%v), want %s", leader, time.Since(began), err, want)
 			}
@@ -220,7 +231,7 @@ func TestWaitUntilKnownResolvesTheLeaseAfterASuspend(t *testing.T) {
 	}{
 		"nothing happened":        {func(*fakeObject) {}, nil},
 		"the bucket is away":      {func(s *fakeObject) { s.setUnavailable(true) }, errUnavailable},
-		"another process took it": {func(s *fakeObject) { s.Write(t.Context(), []byte(`{"id":"other"}`), "1") }, ErrHeld},
+		"another process took it": {func(s *fakeObject) { s.Write(t.Context(), completeRecord(t, `{"id":"other"}`), "1") }, ErrHeld},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			object, slept, claim := &fakeObject{}, atomic.Int64{}, newClaim(1, 0)

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/upkeep"
 )
 
@@ -34,6 +35,8 @@ type Planned struct {
 	SpecDigest string
 	// Accepted are the settings of the last manifests that were allowed to proceed, or zero.
 	Accepted desired.Settings
+	// Pauses are the records of quorate pause, as the plan has read them.
+	Pauses state.Pauses
 	// State is what AWS had at the time At, when its observation started.
 	State actual.State
 	At    time.Time

@@ -141,6 +141,7 @@ func (p Planner) draftPlan(ctx context.Context, given desired.Cluster, opts Opti
 	read := awaitPrefetch()
 	planned := newDraft(cluster, state, read.stored.Accepted, opts)
 	planned.At = startedAt
+	planned.Pauses = read.stored.Pauses
 
 	if err := p.checkRestoreAndIdentity(ctx, planned, read); err != nil {
 		return &draft{}, err

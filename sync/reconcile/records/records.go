@@ -32,20 +32,21 @@ type Store func(context.Context, desired.Cluster) (*state.Store, error)
 type Stored struct {
 	// Accepted are the settings of the last manifests that were allowed to proceed. They have no name if there were none.
 	Accepted desired.Settings
-	// Pause is nil unless a user has run quorate pause.
-	Pause    *state.Pause
+	// Pauses say whether a user has run quorate pause.
+	Pauses   state.Pauses
 	Restores restore.Log
 }
 
 // JoinPauses joins the reasons from quorate pause and from the annotation. The reason is "" if the cluster is not paused.
 func (s Stored) JoinPauses(annotation string) (reason string, source condition.PauseSource) {
+	pause := s.Pauses.Current()
 	switch {
-	case s.Pause == nil:
+	case pause == nil:
 		return annotation, condition.PausedByAnnotation
 	case annotation == "":
-		return s.Pause.String(), condition.PausedByOperator
+		return pause.String(), condition.PausedByOperator
 	}
-	return s.Pause.String() + "; quorate.dev/paused: " + annotation, condition.PausedByBoth
+	return pause.String() + "; quorate.dev/paused: " + annotation, condition.PausedByBoth
 }
 
 // Load reads the cluster's accepted settings, its restore log and its pause. Beside an error, it still returns what it could
@@ -64,9 +65,12 @@ func (open Store) Load(ctx context.Context, cluster desired.Cluster, checker *id
 	}
 
 	var stored Stored
+	var settings storedSettings
+	var pause state.PauseState
 	var settingsErr, restoresErr, pauseErr error
 	readSettings := func() error {
-		stored.Accepted, _, settingsErr = AcceptedSettings(ctx, store)
+		settings, _, settingsErr = state.Get[storedSettings](ctx, store, settingsDocument)
+		stored.Accepted = settings.Settings
 
 		// Accepted manifests have already been checked for conflicts.
 		if settingsErr == nil && checker != nil && stored.Accepted.Digest != cluster.Digest {
@@ -79,10 +83,11 @@ func (open Store) Load(ctx context.Context, cluster desired.Cluster, checker *id
 		return nil
 	}
 	readPause := func() error {
-		stored.Pause, pauseErr = store.Pause(ctx)
+		pause, pauseErr = store.PauseState(ctx)
 		return nil
 	}
 	panicErr := awsapi.RunConcurrently(readSettings, readRestores, readPause)
+	stored.Pauses, pauseErr = settings.Join(pause, pauseErr)
 
 	// Only one error is returned, because they usually share a cause. Damage comes last, because it alone does not stop repairs.
 	var damage error
@@ -98,13 +103,14 @@ func (open Store) Load(ctx context.Context, cluster desired.Cluster, checker *id
 // AcceptedSettings reads the settings of the last manifests that were allowed to proceed. found is false if Quorate has never
 // reconciled the cluster.
 func AcceptedSettings(ctx context.Context, store *state.Store) (settings desired.Settings, found bool, err error) {
-	return state.Get[desired.Settings](ctx, store, settingsDocument)
+	settings, _, err = state.Get[desired.Settings](ctx, store, settingsDocument)
+	return settings, settings.Name != "", err // the document may have only the copy of a pause
 }
 
 // UpdateSettings changes the cluster's accepted settings. change must be idempotent, as for [state.Update].
 func (open Store) UpdateSettings(ctx context.Context, cluster desired.Cluster, change func(*desired.Settings)) error {
-	return update(ctx, open, cluster, settingsDocument, func(settings *desired.Settings) error {
-		change(settings)
+	return update(ctx, open, cluster, settingsDocument, func(stored *storedSettings) error {
+		change(&stored.Settings)
 		return nil
 	})
 }

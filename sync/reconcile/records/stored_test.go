@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/restore"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -23,6 +22,6 @@ func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "lease.json", lease.Record{})
 	formattest.Check(t, "restore.json", restore.Log{})
 	formattest.Check(t, "rollout.json", Rollout{})
-	formattest.Check(t, "settings.json", desired.Settings{})
+	formattest.Check(t, "settings.json", storedSettings{})
 	formattest.Check(t, "status.json", status.Stored{})
 }

@@ -61,6 +61,15 @@ func (d document) check(t testing.TB) {
 	}
 	requireListed(t, subtract(present, listed))
 
+	// The frozen states lack some documents, so the keys of the first format are checked too.
+	first := keysOf(t, 1, d.name)
+	for _, name := range d.requiredKeys() {
+		isBelow := func(key Key) bool { return strings.HasPrefix(strings.ReplaceAll(key.Path, "[]", "")+".", "."+name+".") }
+		if len(first) > 0 && !slices.ContainsFunc(first, isBelow) {
+			t.Errorf("%s of format 1 lacks the key %q, and so counts as damaged; give the field omitempty", d.name, name)
+		}
+	}
+
 	for version := 1; version < format.Version; version++ {
 		for _, key := range keysOf(t, version, d.name) {
 			if err := d.checkOlderKey(t, version, key, present); err != nil {
@@ -121,7 +130,22 @@ func (d document) checkFrozen(t testing.TB, frozen Document) error {
 	if err != nil {
 		return err
 	}
+
+	members, _ := decodeJSON(t, migrated).(map[string]any)
+	for _, key := range d.requiredKeys() {
+		if _, found := members[key]; !found {
+			return fmt.Errorf("it lacks the key %q, and so counts as damaged; give the field omitempty", key)
+		}
+	}
 	return reportLost(FindLost(t, migrated, written))
+}
+
+// requiredKeys returns none for a document of the session, of which only the envelope has such keys.
+func (d document) requiredKeys() []string {
+	if d.inSession {
+		return nil
+	}
+	return format.RequiredKeys(d.decodesTo)
 }
 
 func reportLost(values []string) error {
