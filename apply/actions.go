@@ -120,7 +120,11 @@ func (e *executor) changeResource(ctx context.Context, a action.Action) error {
 
 	switch a := a.(type) {
 	case action.Create:
-		return resources.Create(ctx, a.Resource)
+		wanted, err := e.withRestoredSettings(ctx, a.Resource)
+		if err != nil {
+			return err
+		}
+		return resources.Create(ctx, wanted)
 	case action.Update:
 		return resources.Update(ctx, a.Change)
 	case action.Delete:

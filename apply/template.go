@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
@@ -94,6 +95,38 @@ func (e *executor) readSettings(ctx context.Context, group topology.Ref, from gr
 		return action.VerifyTemplate{}, wrap(err, "read the earlier settings of %s", group.Name)
 	}
 	return action.VerifyTemplate{Group: group.Name, Settings: saved, Fields: from.RestoredFields()}, nil
+}
+
+// withRestoredSettings returns a resource that is to be created. A group that was deleted after its rollback gets the launch settings
+// which that has restored. With those of the manifests, all of its nodes would launch with the instance types that have failed.
+func (e *executor) withRestoredSettings(ctx context.Context, wanted topology.Resource) (topology.Resource, error) {
+	group, isGroup := wanted.(topology.AutoScalingGroup)
+	if !isGroup {
+		return wanted, nil
+	}
+
+	marks := e.in.Statuses[group.Ref()].SavedMarks()
+	_, hasEnded := e.in.EndedHalts[group.Ref()]
+	if hasEnded || marks.Halt.Count == 0 {
+		return wanted, nil
+	}
+
+	// A group is better than none, so it does not wait for settings that are lost.
+	restored, err := e.readSettings(ctx, group.Ref(), marks.RolledFrom)
+	if errors.Is(err, resource.ErrCannotRollBack) {
+		return wanted, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	if slices.Contains(restored.Fields, "mixed") {
+		group.Mixed = restored.Settings.Mixed
+	}
+	if slices.Contains(restored.Fields, "subnets") {
+		group.Subnets = restored.Settings.Subnets
+	}
+	return group, nil
 }
 
 // withAnswer returns the group with what Auto Scaling has said of its launch template in this reconcile.

@@ -139,6 +139,27 @@ func decideStep(in Input, decision Decision, keysets []kopskeyset.State, interru
 // may have leaked with the key that the request is meant to replace.
 const maxStagedAge = 30 * 24 * time.Hour
 
+// Recall returns the record of the settings, or its copy if that knows a request which the record does not. The settings were then lost
+// or put back, and an old value would seem to be new: a revert to it would replace every node.
+func Recall(record, copied kopskeyset.Record) kopskeyset.Record {
+	if Covers(record, copied) {
+		return record
+	}
+
+	copied.Seen = slices.Clone(copied.Seen)
+	for _, value := range record.Seen {
+		if !slices.Contains(copied.Seen, value) {
+			copied.Seen = append(copied.Seen, value)
+		}
+	}
+	return copied
+}
+
+// Covers reports whether a record knows every request that another does.
+func Covers(record, other kopskeyset.Record) bool {
+	return !slices.ContainsFunc(other.Seen, func(value string) bool { return !slices.Contains(record.Seen, value) })
+}
+
 // acceptRequest returns the decision with the record that follows from the request.
 func acceptRequest(in Input, record kopskeyset.Record) Decision {
 	value := in.Request.Value

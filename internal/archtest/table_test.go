@@ -398,6 +398,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/records": {
 		[]string{
 			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "internal/confirm",
+			"apply/rotation", "internal/kopskeyset",
 			"internal/condition", "internal/format", "internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
 		},
 		"it stores records, and makes no decisions",

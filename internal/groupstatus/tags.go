@@ -63,6 +63,9 @@ func (s Status) WithoutGroup() Status {
 	return Status{Tags: tags}
 }
 
+// SavedMarks returns the marks of the status. They are all that is left of a group that was deleted in AWS.
+func (s Status) SavedMarks() Marks { return ParseMarks(s.Tags) }
+
 // RestoreHalt returns the marks that were found on a group, with the halt of the status if kops or an operator has deleted it. The
 // tag comes first, because a halt is written there even while the state store is down.
 func (s Status) RestoreHalt(found Marks) Marks {

@@ -144,10 +144,17 @@ func listPartsAhead(result Result) drift.Parts {
 func (run reconcileRun) saveSettings(ctx context.Context, result Result) error {
 	next := nextSettings(run.Cluster, result)
 	next.Service = run.nextServiceRevision(result.Planned.Accepted.Service, result.AppliesManifests())
-	if cmp.Equal(next, result.Planned.Accepted, cmpopts.EquateEmpty()) {
-		return nil
+	if !cmp.Equal(next, result.Planned.Accepted, cmpopts.EquateEmpty()) {
+		if err := run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) { *stored = next }); err != nil {
+			return err
+		}
 	}
-	return run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) { *stored = next })
+
+	// The copy matters only if the settings are lost, so its failure stops nothing.
+	if err := run.planner.Store.CopyRotation(ctx, run.Cluster, next.Rotation); err != nil {
+		run.cfg.Log.Warn("cannot store the copy of the key rotation's record", "cluster", run.Cluster.Name, "error", err)
+	}
+	return nil
 }
 
 // nextServiceRevision returns the commit that a clone must have for quorate apply, and the branch for a destructive plan. A commit that

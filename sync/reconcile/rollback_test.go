@@ -103,6 +103,63 @@ func TestARollbackRestoresTheLaunchSettings(t *testing.T) {
 	}
 }
 
+func TestAHaltedGroupThatIsDeletedLaunchesNothingThatHasFailed(t *testing.T) {
+	t.Parallel()
+	lastSubnet := regexp.MustCompile(`(?s)(minSize: 3.*?)(, |\n +- )us-east-1c`)
+	correctsDrift := strings.NewReplacer("report", "fix")
+
+	for name, test := range map[string]struct {
+		before, failing string
+		losesRecord     bool
+	}{
+		"its policy and its subnets": {
+			before:  withWorkerTypes("m5.large", "{instances: [m5.large]}"),
+			failing: lastSubnet.ReplaceAllString(withWorkerTypes("c5.large", "{instances: [c5.large]}"), "$1"),
+		},
+		"its template, without the record": {
+			before:      withWorkerTypes("m5.large", ""),
+			failing:     withWorkerTypes("c5.large", ""),
+			losesRecord: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, correctsDrift.Replace(test.before))
+				n.sim.region.SetBootHook(func(launch awssim.Launch) bool { return launch.Type != "c5.large" })
+				n.reconcile()
+				subnets := len(n.workerLaunchSettings().Subnets)
+
+				n.commitManifest(correctsDrift.Replace(test.failing), "try a type that does not boot")
+				n.until("it has rolled back", time.Hour, n.isHalted)
+				n.awaitNothingInFlight(30 * time.Minute)
+
+				exists := func() bool {
+					return slices.ContainsFunc(n.sim.region.Groups(), func(group awssim.Group) bool { return group.Name == workers })
+				}
+				for n.deleteGroup(workers); exists(); {
+					advance(time.Minute)
+				}
+				if test.losesRecord {
+					n.deleteObjects("rollout.json")
+				}
+				n.until("the group returns", 10*time.Minute, exists)
+				advance(time.Minute)
+
+				returned := n.group(workers)
+				if got := strings.Count(*returned.VPCZoneIdentifier, "subnet-"); got != subnets || len(returned.Instances) != 3 {
+					t.Errorf("the group has %d subnets and %d instances, want %d and 3", got, len(returned.Instances), subnets)
+				}
+				for _, instance := range returned.Instances {
+					if *instance.InstanceType != "m5.large" {
+						t.Errorf("%s has the type %s, which has failed", *instance.InstanceId, *instance.InstanceType)
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestAnotherClientsRollbackIsDrift(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

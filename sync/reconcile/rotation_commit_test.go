@@ -299,6 +299,31 @@ func TestKeysRotateByACommit(t *testing.T) {
 	})
 }
 
+func TestAnOldValueStartsNoRotationAfterTheSettingsAreLost(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newKeyScenario(t, small)
+
+		// The cluster is adopted with a value, which is removed later.
+		n.annotate("rotate-keys", "2026-01")
+		n.deleteOwnState()
+		n.restart()
+		n.rollUntil("the records are written again", n.isConverged)
+		n.annotate("rotate-keys", "")
+		n.rollUntil("the commit is applied", n.isConverged)
+
+		n.deleteObjects("settings.json")
+		n.reconcileForMinutes(2)
+		n.annotate("rotate-keys", "2026-01")
+		n.reconcileForMinutes(2)
+		n.wantKeys(1, 1, 1)
+
+		n.annotate("rotate-keys", "2027-01")
+		n.reconcileForMinutes(2)
+		n.wantKeys(2, 2, 1)
+	})
+}
+
 func TestARotationThatKopsBeganIsFinishedByACommit(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

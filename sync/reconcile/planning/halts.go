@@ -39,6 +39,7 @@ func (d *draft) reviewHalts(ctx context.Context, store records.Store) {
 		return
 	}
 	stored, _ := store.LoadRollout(ctx, d.Cluster) // applying the plan reports the error
+	d.lacksRollouts = stored.IsEmpty()
 	for _, group := range deleted {
 		marks := stored.Statuses[group].RestoreHalt(groupstatus.Marks{})
 		if !marks.IsHalted {
@@ -70,8 +71,15 @@ func (d *draft) listDeletedGroups() (groups []topology.Ref) {
 // Say a group has rolled back from an image on which the ingress fails, and on call deletes the group. A new group does not roll, so
 // nothing would hold back the manifests' template, and all of its nodes would launch with the image that has failed.
 func (d *draft) keepHaltedTemplates() {
+	// If the record is lost too, any group may have halted while these manifests were applied.
+	isUnfinished := d.Drift != nil && d.Drift.Unfinished && d.Accepted.SpecDigest == d.SpecDigest
+	mayHaveHalted := d.lacksRollouts && isUnfinished
+
 	for _, ref := range d.listDeletedGroups() {
-		if _, isHalted := d.untagged[ref]; !isHalted {
+		why := "its rollout has halted"
+		if _, isHalted := d.untagged[ref]; !isHalted && mayHaveHalted {
+			why = "its rollout may have halted"
+		} else if !isHalted {
 			continue
 		}
 
@@ -86,7 +94,7 @@ func (d *draft) keepHaltedTemplates() {
 			change.Want = group
 			d.Plan.SetChange(change)
 			d.Plan.SortChanges()
-			d.Plan.AddNote(ref, "its rollout has halted, so it returns with the launch template that it had")
+			d.Plan.AddNote(ref, why+", so it returns with the launch template that it had")
 		}
 	}
 }

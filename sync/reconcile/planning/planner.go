@@ -256,6 +256,8 @@ type draft struct {
 	observed actual.State
 	nodes    nodeList
 
+	// lacksRollouts is set if a group was deleted in AWS, and the state store knows of no rollout.
+	lacksRollouts bool
 	// minorUpgrade is set if an API server runs an older minor version than the desired one.
 	minorUpgrade bool
 	// probed is the control plane as it was observed for the order. Unlike ControlPlane, it is set even if no etcd member answered.

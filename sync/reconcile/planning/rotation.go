@@ -30,20 +30,22 @@ func (p Planner) planRotation(ctx context.Context, d *draft) error {
 		Confirmations: d.Confirmations,
 	}
 
-	// Most clusters have no rotation, and must not pay for one. The rollout's record is read only if the keysets show a next step.
-	if rotation.HasStep(in, d.Accepted.Rotation) {
+	// Most clusters have no rotation, and must not pay for one. The rollout's record is read only for a request or a next step.
+	record := d.Accepted.Rotation
+	if in.Request.Value != "" || rotation.HasStep(in, record) {
 		stored, err := p.Store.LoadRollout(ctx, d.Cluster)
 		in.IsRolloutActive = stored.Active || err != nil // applying the plan reports the error
+		record = rotation.Recall(record, stored.Rotation)
 	}
 
-	decision := rotation.Next(in, d.Accepted.Rotation)
+	decision := rotation.Next(in, record)
 	if decision.NeedsLive {
 		live, err := p.observeForRotation(ctx, d.Planned)
 		if err != nil {
 			return err
 		}
 		in.Live = &live
-		decision = rotation.Next(in, d.Accepted.Rotation)
+		decision = rotation.Next(in, record)
 	}
 	d.Rotation = decision
 

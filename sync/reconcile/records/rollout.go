@@ -11,8 +11,10 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/apply/rotation"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/kopskeyset"
 )
 
 // Rollout holds the record of a cluster's latest rollout, the statuses of its groups and its backstops. They share one document.
@@ -22,6 +24,8 @@ type Rollout struct {
 	Backstops backstop.Record     `json:"backstops,omitzero"`
 	// FailedJoins is that of the latest health report. A template can fail long after its rollout.
 	FailedJoins health.FailedJoinsByGroup `json:"failedJoins,omitempty"`
+	// Rotation is a copy of [desired.Settings.Rotation]; see [rotation.Recall].
+	Rotation kopskeyset.Record `json:"rotation,omitzero"`
 }
 
 // IsEmpty reports whether the document knows of no rollout, past or present. If a group is in one, the document was lost.
@@ -44,6 +48,21 @@ func (open Store) SaveFailedJoins(ctx context.Context, cluster desired.Cluster, 
 		return fmt.Errorf("save %s: %w", rolloutDocument, err)
 	}
 	return nil
+}
+
+// CopyRotation replaces [Rollout.Rotation], unless that knows more. Call it after the settings are saved, so that the copy is never
+// ahead of them.
+func (open Store) CopyRotation(ctx context.Context, cluster desired.Cluster, record kopskeyset.Record) error {
+	if len(record.Seen) == 0 {
+		return nil
+	}
+
+	return update(ctx, open, cluster, rolloutDocument, func(stored *Rollout) error {
+		if rotation.Covers(record, stored.Rotation) {
+			stored.Rotation = record
+		}
+		return nil
+	})
 }
 
 // A RolloutWriter saves the parts of [Rollout] during one reconcile. A document that is deleted meanwhile returns whole, and
@@ -103,6 +122,7 @@ func (w *RolloutWriter) save(ctx context.Context, change func(*Rollout)) error {
 	err = update(ctx, w.open, w.cluster, rolloutDocument, func(stored *Rollout) error {
 		if stored.IsEmpty() {
 			document.FailedJoins = stored.FailedJoins
+			document.Rotation = stored.Rotation
 			*stored = document
 		}
 		change(stored) // only the holder of the lease writes it
