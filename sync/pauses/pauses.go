@@ -7,6 +7,7 @@ package pauses
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -113,7 +114,7 @@ func (w *Watcher) pollPauses(ctx context.Context, seen map[string]*pauseVersion)
 
 // pauseVersion identifies what the last poll found for one cluster.
 type pauseVersion struct {
-	// since is the start of the pause, with its reason, which changes if its record is lost. lastEvent is the ID of the newest pause
+	// since is the start of the pause, and whether its record is lost. lastEvent is the ID of the newest pause
 	// or resume not yet in the audit log; it reveals a pause that began and ended between two polls.
 	since, lastEvent string
 	// handledETag is the S3 ETag of the pause document when it was last read and needed no further action. The document is not
@@ -202,7 +203,7 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 
 	var since, lastEvent string
 	if pause != nil {
-		since = pause.Since.String() + pause.Reason
+		since = fmt.Sprint(pause.Since, pause.IsLost)
 	}
 	if n := len(doc.Unaudited); n > 0 {
 		lastEvent = doc.Unaudited[n-1].ID

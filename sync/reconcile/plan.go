@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -36,6 +37,9 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 		QuorumSeen: r.etcd.LastQuorum(req.Cluster),
 		Checks:     checks,
 	})
+	if format.IsDamaged(err) {
+		return run, Result{Err: err, growth: run.findGrowthDespiteDamage(ctx)}
+	}
 	if err != nil {
 		return run, Result{Err: err}
 	}

@@ -141,7 +141,8 @@ func (run reconcileRun) hold(planned planning.Planned) (*rules.Verdict, []diff.C
 		verdict.Answer = rules.Refuse
 	}
 
-	if planned.Pause().IsSet() || planned.Accepted.Digest == "" {
+	isManaged := planned.Accepted.Digest != "" || planning.HasAppliedTag(planned.State) // the settings may be lost
+	if planned.Pause().IsSet() || !isManaged {
 		return verdict, nil
 	}
 	return verdict, listGrowth(planned)

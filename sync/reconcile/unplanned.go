@@ -47,6 +47,7 @@ func (r *Reconciler) prepareWithoutPlan(ctx context.Context, req Request, result
 	if err := read.allowChanges(ctx, result.Mode); err != nil {
 		logFailure(err)
 	}
+	read.input.Growth = result.growth
 	return read.run, read.input, nil
 }
 

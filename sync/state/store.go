@@ -35,11 +35,19 @@ const (
 type Store struct {
 	notes  kopsstore.Notes
 	prefix string
+	// skipsDamaged is set by [Store.WithoutDamaged].
+	skipsDamaged bool
 }
 
 // New returns the Store for a folder, without making a request. prefix must end in "/". For a cluster it is the cluster's name
 // followed by "/".
 func New(notes kopsstore.Notes, prefix string) *Store { return &Store{notes: notes, prefix: prefix} }
+
+// WithoutDamaged returns a view in which a damaged document does not exist, except a pause. It is for finding what is safe whatever
+// that document held. A write to a damaged document fails.
+func (s *Store) WithoutDamaged() *Store {
+	return &Store{notes: s.notes, prefix: s.prefix, skipsDamaged: true}
+}
 
 // Get reads and decodes the named document, such as "settings.json", in one request. found is false if it does not exist. A
 // document that cannot be read or decoded is an error, never a zero value.
@@ -157,7 +165,11 @@ func readDocument[T any](ctx context.Context, s *Store, name string) (value T, v
 		return zero, storedVersion{}, err
 	}
 
-	if err := format.Unmarshal(s.path(name), version.data, &value); err != nil {
+	err = format.Unmarshal(s.path(name), version.data, &value)
+	if format.IsDamaged(err) && s.skipsDamaged && name != pauseFile {
+		return zero, storedVersion{}, nil
+	}
+	if err != nil {
 		return zero, version, err
 	}
 	return value, version, nil
