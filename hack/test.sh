@@ -125,6 +125,9 @@ soak_histories() {
 		grep --line-buffered -vE '^ *(=== |--- PASS)'
 }
 
+# lose each thing that Quorate stores, in each state that waits or is at work; STATES=regexp and LOSSES=regexp select some
+soak_losses() { long_test -run='^TestLosses$' ./test/history -args -states "${STATES:-}" -losses "${LOSSES:-.}" -traces "${TRACES:-}"; }
+
 # compare the audit log's authors with git's in SEEDS (500) generated Git histories, from FIRST (1) on
 soak_git-histories() { verbose='' long_test -run='^TestGeneratedHistories' ./sync/git/changelog -args -seeds "${SEEDS:-500}" -first "${FIRST:-1}"; }
 

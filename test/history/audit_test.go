@@ -40,6 +40,7 @@ func (p *process) recordWrite(what string, response *httptest.ResponseRecorder) 
 		write.requestID = string(match[1])
 	}
 	p.world.checker.writes = append(p.world.checker.writes, write)
+	p.world.checker.effects.addWrite(what)
 }
 
 // writesStateStore reports whether a request changes one of kops's files. Quorate's own records are not audited.

@@ -70,6 +70,8 @@ type checker struct {
 	// reached counts what the service did, as in "halt validation-failed".
 	reached map[string]int
 	writes  []acceptedWrite
+	// effects is set while a run is recorded for a comparison with another.
+	effects effects
 
 	// suspectedSince has the states that will break a rule if they last.
 	suspectedSince map[suspicion]time.Time
@@ -110,6 +112,7 @@ func (k *checker) reportIn(c *cluster, r rule, text string) {
 }
 
 func (k *checker) onTakeOut(c *cluster, i *instance) {
+	k.effects.add("takes out " + c.describeNode(i))
 	for _, r := range rules {
 		if r.onTakeOut != nil {
 			k.reportIn(c, r, r.onTakeOut(c, i))
@@ -118,6 +121,7 @@ func (k *checker) onTakeOut(c *cluster, i *instance) {
 }
 
 func (k *checker) onEviction(c *cluster, from *instance) {
+	k.effects.addOnce("evicts a pod from " + c.describeNode(from))
 	for _, r := range rules {
 		if r.onEviction != nil {
 			k.reportIn(c, r, r.onEviction(c, from))
@@ -126,6 +130,7 @@ func (k *checker) onEviction(c *cluster, from *instance) {
 }
 
 func (k *checker) onRemoval(c *cluster, i *instance) {
+	k.effects.add("terminates " + c.describeNode(i))
 	for _, r := range rules {
 		if r.onRemoval != nil {
 			k.reportIn(c, r, r.onRemoval(c, i))
@@ -142,6 +147,7 @@ func (k *checker) onScaleIn(c *cluster, i *instance) {
 }
 
 func (k *checker) onRetag(c *cluster, i *instance) {
+	k.effects.addOnce("retags " + c.describeNode(i))
 	for _, r := range rules {
 		if r.onRetag != nil {
 			k.reportIn(c, r, r.onRetag(c, i))
@@ -150,6 +156,7 @@ func (k *checker) onRetag(c *cluster, i *instance) {
 }
 
 func (k *checker) onSwitch(c *cluster, g *group, from awssim.Template) {
+	k.effects.add(fmt.Sprintf("%sswitches %s to %s", c.label(), g.name, g.Launches.Type))
 	for _, r := range rules {
 		if r.onSwitch != nil {
 			k.reportIn(c, r, r.onSwitch(c, g, from))
@@ -158,6 +165,7 @@ func (k *checker) onSwitch(c *cluster, g *group, from awssim.Template) {
 }
 
 func (k *checker) onResize(c *cluster, g *group, from awssim.Group) {
+	k.effects.addOnce(fmt.Sprintf("%sresizes %s to %d and %d", c.label(), g.name, g.Min, g.Max))
 	for _, r := range rules {
 		if r.onResize != nil {
 			k.reportIn(c, r, r.onResize(c, g, from))

@@ -17,4 +17,5 @@
 //   - service_test.go runs Quorate, and network_test.go sees what it does.
 //   - operator_test.go is the user, who edits a spec. example_test.go applies that to examples/company, and kops_test.go renders it.
 //   - history_test.go has the tests.
+//   - losses_test.go compares runs with and without the loss of what stored_test.go finds, by the effects of effects_test.go.
 package history

@@ -247,6 +247,7 @@ func revert(c *cluster, _ string) {
 func resume(c *cluster, _ string) {
 	open := newPolicy()
 	open.Soak = c.repository.draft.Soak
+	open.Approvals = c.repository.draft.Approvals
 	c.repository.draft = open
 
 	c.operator.commit(func(s *spec) {

@@ -188,9 +188,10 @@ func (p policy) rules() string {
 		return encodeYAML(fields{"apiVersion": file["apiVersion"], "kind": file["kind"]})
 	}
 
-	// The operator pushes, and there is no Git host on which to approve.
 	for _, environment := range file["environments"].([]any) {
-		delete(environment.(fields), "approvals")
+		if !p.Approvals {
+			delete(environment.(fields), "approvals")
+		}
 	}
 
 	window := prod["windows"].([]any)[0].(fields)

@@ -59,6 +59,9 @@ var (
 type player struct {
 	*world
 	stopsAt func(finding) bool
+	// isUnattended means that the operator confirms nothing. afterMinute, if set, is called with the lock.
+	isUnattended bool
+	afterMinute  func()
 }
 
 func (p player) isOver() bool { return slices.ContainsFunc(p.checker.findings, p.stopsAt) }
@@ -251,10 +254,17 @@ func (p player) playMinute() {
 
 		for _, c := range p.clusters {
 			c.closeLedger()
+			if p.isUnattended {
+				continue
+			}
+
 			c.operator.confirmKeys()
 			if c.operator.wantsRestore {
 				c.operator.confirm("restore", "overwrite")
 			}
+		}
+		if p.afterMinute != nil {
+			p.afterMinute()
 		}
 		p.repository.push()
 	})

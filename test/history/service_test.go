@@ -86,6 +86,8 @@ type process struct {
 	world *world
 	api   http.Handler
 	stop  func()
+	// disk is its --cache-dir.
+	disk string
 
 	// diedAt is zero while it lives. Afterwards it reaches nothing.
 	diedAt time.Time
@@ -113,6 +115,10 @@ func (s *service) start() *process {
 // configure connects a process to the world.
 func (s *service) configure(p *process) sync.Config {
 	w := s.world
+	if p.disk == "" {
+		p.disk = testprocess.MemoryDir(w.t)
+	}
+
 	kubernetes := map[string]*kubeclient.Cluster{}
 	for _, c := range w.clusters {
 		kubernetes[c.name] = new(c.kube.client(p))
@@ -132,7 +138,7 @@ func (s *service) configure(p *process) sync.Config {
 			FirstRetry:   waitInterval,
 			Rand:         func() float64 { return jitter },
 		},
-		StateDir:       testprocess.MemoryDir(w.t),
+		StateDir:       p.disk,
 		StateStore:     "s3://" + stateBucket,
 		HealthInterval: healthInterval,
 		Access: access.Config{Environment: access.Environment{

@@ -212,6 +212,8 @@ func zoneOf(group string) string { return strings.TrimPrefix(group, "cp-") }
 // A policy is what histories edit in the example's quorate.yaml. It applies to prod.
 type policy struct {
 	Frozen bool
+	// Approvals keeps those of the example. There is no Git host on which to give them, so a change that needs any is held.
+	Approvals bool
 	// Opens and Closes are the ends of today's window.
 	Opens, Closes time.Time
 	Soak          time.Duration

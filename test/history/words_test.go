@@ -211,7 +211,7 @@ func parseWord(text string) (_ word, found bool) {
 	}
 
 	name, value, _ := strings.Cut(text[scopeEnd:], "=")
-	for _, e := range slices.Concat(events, poolEvents, imageEvents, keyEvents) {
+	for _, e := range slices.Concat(events, poolEvents, imageEvents, keyEvents, lossEvents) {
 		if e.name == name && e.accepts(value) {
 			return word{
 				text:     text,

@@ -55,6 +55,8 @@ type world struct {
 	outages outages
 	// lostRecords has the time at which each of the [records] was last deleted.
 	lostRecords map[string]time.Time
+	// listedKinds is what [listKinds] returns, once it is needed.
+	listedKinds map[storedKind]bool
 	// trigger is set while an event waits for its moment.
 	trigger *trigger
 

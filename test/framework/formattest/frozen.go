@@ -97,6 +97,16 @@ var renamedKinds = map[string]*regexp.Regexp{
 	"lease.json":           regexp.MustCompile(`/leader\.json$`),
 }
 
+// KindOf returns the name by which [Check] knows the document at a path.
+func KindOf(file string) string {
+	for kind, pattern := range renamedKinds {
+		if pattern.MatchString(file) {
+			return kind
+		}
+	}
+	return path.Base(file)
+}
+
 // Documents returns the state's documents, in the order of their paths. One of the session is there twice: the second
 // has the kind of its envelope.
 func (s State) Documents() (documents []Document) {
@@ -105,12 +115,7 @@ func (s State) Documents() (documents []Document) {
 			continue
 		}
 
-		document := Document{Kind: path.Base(file), Path: file, Data: s.Files[file]}
-		for kind, pattern := range renamedKinds {
-			if pattern.MatchString(file) {
-				document.Kind = kind
-			}
-		}
+		document := Document{Kind: KindOf(file), Path: file, Data: s.Files[file]}
 		documents = append(documents, document)
 
 		if strings.HasPrefix(file, "cache/") {
