@@ -16,6 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
@@ -54,6 +56,22 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 		return nil
 	}
 	return run.planner.Restorer().ResetEtcd(ctx, run.Cluster, planned.Restore, planned.Plan)
+}
+
+// copyPause keeps a pause from ending with its record. A failure is only logged, because the pause holds, and the next reconcile tries
+// again.
+func (run reconcileRun) copyPause(ctx context.Context, pauses state.Pauses) {
+	if !run.mayWrite() || pauses.NextCopy() == pauses.PauseCopy {
+		return
+	}
+
+	store, err := run.cfg.Backend.ClusterStore(ctx, run.Cluster)
+	if err == nil {
+		err = records.CopyPause(ctx, store, pauses)
+	}
+	if err != nil {
+		run.cfg.Log.Warn("cannot save that the cluster was paused or resumed", "cluster", run.Cluster.Name, "error", err)
+	}
 }
 
 // recordUnplannedStart returns a function that records, once, that the reconcile writes without a step. A failure is only logged,
@@ -126,10 +144,17 @@ func listPartsAhead(result Result) drift.Parts {
 func (run reconcileRun) saveSettings(ctx context.Context, result Result) error {
 	next := nextSettings(run.Cluster, result)
 	next.Service = run.nextServiceRevision(result.Planned.Accepted.Service, result.lineage, result.AppliesManifests())
-	if cmp.Equal(next, result.Planned.Accepted, cmpopts.EquateEmpty()) {
-		return nil
+	if !cmp.Equal(next, result.Planned.Accepted, cmpopts.EquateEmpty()) {
+		if err := run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) { *stored = next }); err != nil {
+			return err
+		}
 	}
-	return run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) { *stored = next })
+
+	// The copy matters only if the settings are lost, so its failure stops nothing.
+	if err := run.planner.Store.CopyRotation(ctx, run.Cluster, next.Rotation); err != nil {
+		run.cfg.Log.Warn("cannot store the copy of the key rotation's record", "cluster", run.Cluster.Name, "error", err)
+	}
+	return nil
 }
 
 // nextSettings returns the settings of the manifests if their plan is about to be applied. Otherwise it returns the accepted

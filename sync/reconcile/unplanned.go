@@ -47,6 +47,7 @@ func (r *Reconciler) prepareWithoutPlan(ctx context.Context, req Request, result
 	if err := read.allowChanges(ctx, result.Mode); err != nil {
 		logFailure(err)
 	}
+	read.input.Growth = result.growth
 	return read.run, read.input, nil
 }
 
@@ -64,6 +65,9 @@ func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request) (_ unplan
 	cluster.Policy.Paused, cluster.Policy.PausedBy = findPause(req.Cluster, stored)
 
 	run := reconcileRun{Request: req, cfg: r.cfg}
+	if storeErr == nil {
+		run.copyPause(ctx, stored.Pauses)
+	}
 	run.Cluster = cluster
 	if run.planner, err = r.cfg.Backend.Planner(ctx, cluster); err != nil {
 		return unplannedRead{}, err

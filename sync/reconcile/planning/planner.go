@@ -141,6 +141,7 @@ func (p Planner) draftPlan(ctx context.Context, given desired.Cluster, opts Opti
 	read := awaitPrefetch()
 	planned := newDraft(cluster, state, read.stored.Accepted, opts)
 	planned.At = startedAt
+	planned.Pauses = read.stored.Pauses
 
 	if err := p.checkRestoreAndIdentity(ctx, planned, read); err != nil {
 		return &draft{}, err
@@ -257,6 +258,8 @@ type draft struct {
 	observed actual.State
 	nodes    nodeList
 
+	// lacksRollouts is set if a group was deleted in AWS, and the state store knows of no rollout.
+	lacksRollouts bool
 	// minorUpgrade is set if an API server runs an older minor version than the desired one.
 	minorUpgrade bool
 	// probed is the control plane as it was observed for the order. Unlike ControlPlane, it is set even if no etcd member answered.
