@@ -151,6 +151,15 @@ func (w *walk) listChanges(start point, wanted Version) ([]merge, error) {
 	if len(merges) > 0 {
 		before = merges[len(merges)-1].after
 	}
+
+	// Say that a force push only rewords an approved commit. The new history then has the authorized version too.
+	for i, m := range slices.Backward(merges) {
+		if !found.isWhole && m.after.identity() == start.identity() {
+			merges = merges[i+1:]
+			break
+		}
+	}
+
 	if len(merges) == 0 || before.identity() != wanted.identity() {
 		merges = append(merges, merge{before: before, after: wanted, commit: w.head})
 	}

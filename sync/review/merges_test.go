@@ -467,3 +467,13 @@ func TestAnApprovalThatTheHostHasMovedIsNotOfTheNewHead(t *testing.T) {
 	f.merge(number, squash)
 	wantContains(t, "reason", f.wantHeld("after the merge", prodName)[prodName].Reason.String(), "earlier commit")
 }
+
+func TestAForcePushThatRewordsAnApprovedCommitIsFree(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.merge(f.openApproved(func() { f.turn(sshAccess, 1) }), squash)
+	f.wantHeld("after the approved merge")
+
+	f.git("commit", "-q", "--amend", "-m", "A better subject")
+	f.turn(costTag, 1)
+	f.wantHeld("after the force push")
+}
