@@ -37,10 +37,9 @@ func newBalancedScenario(t *testing.T) *scenario {
 }
 
 func (n *scenario) createClassicLoadBalancer(name string) {
-	subnet, _, _ := strings.Cut(*n.group(workers).VPCZoneIdentifier, ",")
 	n.mustCall(n.ClassicELB.CreateLoadBalancer(n.Context(), &classicelb.CreateLoadBalancerInput{
 		LoadBalancerName: &name,
-		Subnets:          []string{subnet},
+		Subnets:          strings.Split(*n.group(workers).VPCZoneIdentifier, ","),
 		Listeners:        []classictypes.Listener{{Protocol: new("TCP"), LoadBalancerPort: 80, InstancePort: new(int32(30080))}},
 	}))
 }
