@@ -4,19 +4,23 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 )
 
 // findGrowthDespiteDamage returns the larger sizes of worker groups that the manifests ask for, while a damaged record stops their
 // plan. Like a repair, they must not wait until someone has restored that record. It returns none if anything else is wrong.
-func (run reconcileRun) findGrowthDespiteDamage(ctx context.Context) []diff.Change {
+//
+// ids has what those groups depend on, such as their subnets, which an observation without a plan lacks.
+func (run reconcileRun) findGrowthDespiteDamage(ctx context.Context) (growth []diff.Change, ids topology.Bindings) {
 	if !run.mayWrite() || !run.Source.TracksDrift() {
-		return nil
+		return nil, nil
 	}
 
 	open := func(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
@@ -34,16 +38,43 @@ func (run reconcileRun) findGrowthDespiteDamage(ctx context.Context) []diff.Chan
 	planner.Identity.Store = open
 	planned, err := planner.Plan(ctx, run.Cluster)
 	if err != nil || !planning.HasAppliedTag(planned.State) {
-		return nil
+		return nil, nil
 	}
 
-	growth := run.findGrowth(planned, &rules.Verdict{Answer: rules.Wait})
+	growth = run.findGrowth(planned, &rules.Verdict{Answer: rules.Wait})
 	if run.Hold.IsSet() {
 		_, growth = run.hold(planned)
 	}
 
 	// Without a plan, the operations know only the groups that exist.
-	return slices.DeleteFunc(growth, func(change diff.Change) bool {
+	growth = slices.DeleteFunc(growth, func(change diff.Change) bool {
 		return change.Ref.Kind != topology.KindAutoScalingGroup || change.Effect == diff.Create
+	})
+	if len(growth) == 0 {
+		return nil, nil
+	}
+	return growth, planned.State.Bindings
+}
+
+// predatesRollout reports whether the record is older than a rollout that a group's tags show. It then counts as lost.
+//
+// Say the first drain has moved a workload to a node on which it crashes, and an earlier rollout.json is put back. A rollout that began
+// anew would take the missing pods for the baseline, and go on to evict the last one.
+func predatesRollout(stored records.Rollout, in apply.Input) bool {
+	// A rollout that is tracked saves its record as active before it writes a tag.
+	if stored.Active || !in.NeedsRollout() {
+		return false
+	}
+
+	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Have()), func(group topology.AutoScalingGroup) bool {
+		marks := in.Facts.Marks[group.Ref()]
+		isKnown := stored.Statuses[group.Ref()].SavedMarks().RolledFrom.IsSet()
+		if !marks.IsRolling || marks.RolledFrom.Held || isKnown {
+			return false
+		}
+
+		// Without an old node, AWS may only be slow to show that the tag of a finished rollout is gone.
+		isOld := func(instance topology.Instance) bool { return instance.Template != group.Template }
+		return slices.ContainsFunc(topology.ActiveInstances(group.Ref(), in.Instances), isOld)
 	})
 }

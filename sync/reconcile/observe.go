@@ -50,6 +50,9 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 		stored = records.Rollout{}
 		loadErr = nil
 	}
+	if predatesRollout(stored, in) {
+		stored = records.Rollout{}
+	}
 	writer := planner.Store.NewRolloutWriter(run.Cluster, stored, loadErr)
 	in.SaveRollout = writer.SaveRecord
 	in.SaveBackstops = writer.SaveBackstops

@@ -38,7 +38,8 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 		Checks:     checks,
 	})
 	if format.IsDamaged(err) {
-		return run, Result{Err: err, growth: run.findGrowthDespiteDamage(ctx)}
+		growth, ids := run.findGrowthDespiteDamage(ctx)
+		return run, Result{Err: err, growth: growth, growthIDs: ids}
 	}
 	if err != nil {
 		return run, Result{Err: err}

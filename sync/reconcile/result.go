@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
@@ -42,6 +43,8 @@ type Result struct {
 	outlook status.Outlook
 	// growth are the changes that add worker capacity while the manifests wait or are refused.
 	growth []diff.Change
+	// growthIDs has the IDs that those need, if there is no plan.
+	growthIDs topology.Bindings
 }
 
 // NotRun returns the result of a reconcile that could not begin, or that has panicked.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
@@ -47,7 +48,13 @@ func (r *Reconciler) prepareWithoutPlan(ctx context.Context, req Request, result
 	if err := read.allowChanges(ctx, result.Mode); err != nil {
 		logFailure(err)
 	}
-	read.input.Growth = result.growth
+
+	if len(result.growth) > 0 {
+		ids := maps.Clone(result.growthIDs)
+		maps.Copy(ids, read.input.Bindings)
+		read.input.Bindings = ids
+		read.input.Growth = result.growth
+	}
 	return read.run, read.input, nil
 }
 

@@ -142,6 +142,7 @@ var (
 		"paused/store:pause.json,cleared,running",
 		"paused/store:pause.json,older,running",
 		"halted/tag:halted,deleted,running",
+		"workload-trial/store:rollout.json,older,running",
 		"unapproved/store:settings.json,cleared,running",
 	})
 )
