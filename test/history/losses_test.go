@@ -209,6 +209,8 @@ type lossRun struct {
 	effects  effects
 	// isRepaired and hasGrown say what has gone on before anyone took the way out.
 	isRepaired, hasGrown bool
+	// isStopped means that the cluster was Blocked or Failed by then.
+	isStopped bool
 
 	findings []finding
 	trace    string
@@ -226,6 +228,10 @@ func (r lossRun) listHarm(control lossRun) []string {
 
 	// A loss may well raise an alarm or delay a change, so the other rules of histories do not apply.
 	for _, f := range r.findings {
+		// The rule room is about a surge that a rollout is about to need. One that the loss has stopped needs none.
+		if f.rule == "room" && r.isStopped {
+			continue
+		}
 		if f.rule == restRule.name || (f.class == safety && !isBroken(control.findings, f.rule)) {
 			harm = append(harm, f.String())
 		}
@@ -269,6 +275,7 @@ func playLoss(t *testing.T, s lossState, l loss) (run lossRun) {
 		p.act(func() {
 			prod := p.clusters[0]
 			run.isRepaired = !slices.ContainsFunc(prod.instances, func(i *instance) bool { return i.isOff && i.stays() })
+			run.isStopped = prod.status.Sync == status.Blocked || prod.status.Sync == status.Failed
 			run.hasGrown = strings.Contains(s.after, "grow") && prod.group("nodes").Min == prod.operator.head().Groups["nodes"].Min
 		})
 		if isControl {
