@@ -28,8 +28,9 @@ etcd loses quorum if its members do not trust each other, so a step is refused
 until every node has the last one and the control plane is ready. Repeating a
 step changes nothing.
 
-Pods keep their tokens for up to a day, so distrust of service-account is refused
-for that long. If the key has leaked, give --confirm the ID in the refusal.`,
+Pods keep their tokens for up to a day, so distrust of service-account is
+refused for that long. If the key has leaked, give --confirm the ID in the
+refusal.`,
 	}
 
 	opts.addClusterFlags(cmd)

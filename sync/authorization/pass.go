@@ -134,20 +134,9 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[
 	}
 
 	c := p.check
-	if c.head != p.head {
-		c.headSince = time.Now()
-	}
-	c.head, c.headRules, c.holds = p.head, p.headRules, holds
-
 	isHolding := len(holds) > 0 || p.RulesHold.IsSet()
-	switch age := time.Since(c.headSince); {
-	case mustRetry:
-		c.dueAt = time.Now()
-	case isHolding && age < mergeIndexTime:
-		c.dueAt = time.Now().Add(age / 10)
-	default:
-		c.dueAt = time.Time{}
-	}
+	c.scheduleNext(p.head, isHolding, mustRetry)
+	c.headRules, c.holds = p.headRules, holds
 
 	if p.startErr == nil {
 		p.record.Head = p.head
@@ -163,6 +152,22 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[
 		clear(c.withoutPull)
 	}
 	return holds
+}
+
+// scheduleNext notes when a head is to be judged again. A hold is checked less and less often, for as long as the Git host may be slow.
+func (c *Check) scheduleNext(head string, isHolding, mustRetry bool) {
+	if c.head != head {
+		c.head, c.headSince = head, time.Now()
+	}
+
+	switch age := time.Since(c.headSince); {
+	case mustRetry:
+		c.dueAt = time.Now()
+	case isHolding && age < mergeIndexTime:
+		c.dueAt = time.Now().Add(age / 10)
+	default:
+		c.dueAt = time.Time{}
+	}
 }
 
 // judgeClusters returns the verdict for each valid cluster among the units.

@@ -17,12 +17,8 @@ import (
 func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome {
 	planned := result.Planned
 
-	// During a restore of etcd, the plan lacks the changes that must wait for it. A key rotation that waits for a person gives up its
-	// slot and its admission, so that each of its steps needs a window of its own. Later environments wait for all three.
-	// So does one that waits a day for new tokens.
-	isResting := planned.Rotation.Wait.NeedsPerson() || planned.Rotation.Wait.Is(condition.RotationAwaitsTokens)
-	isRotating := planned.Rotation.IsOwed && !isResting
-	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || isRotating
+	// During a restore of etcd, the plan lacks the changes that must wait for it. Later environments wait for those too.
+	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || isRotating(planned)
 	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !hasWorkLeft)
 	problem, isTransient := findHealthProblem(result)
 
@@ -66,6 +62,13 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		outcome.Blocker = result.Blocker.Cause() // a pause, a freeze or a window
 	}
 	return outcome
+}
+
+// isRotating reports whether a key rotation is at work. One that waits for a person, or a day for new tokens, gives up its slot and its
+// admission, so that each of its steps needs a window of its own.
+func isRotating(planned planning.Planned) bool {
+	wait := planned.Rotation.Wait
+	return planned.Rotation.IsOwed && !wait.NeedsPerson() && !wait.Is(condition.RotationAwaitsTokens)
 }
 
 // findHealthProblem assesses a cluster by its health and by the checks of its latest rollout. It returns the zero condition for a

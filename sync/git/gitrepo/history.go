@@ -225,11 +225,7 @@ func (r *Repo) ListSteps(line Line, head string) ([]Step, error) {
 			if !parent.IsZero() {
 				step.Parent = parent.String()
 			}
-			for _, other := range commit.ParentHashes {
-				if other != parent {
-					step.Sides = append(step.Sides, other.String())
-				}
-			}
+			step.Sides = listOtherParents(commit, parent)
 			if step.Paths, err = r.listChangedPaths(comparison{parent: parent, commit: hash}); err != nil {
 				return nil, err
 			}
@@ -240,6 +236,15 @@ func (r *Repo) ListSteps(line Line, head string) ([]Step, error) {
 		slices.Reverse(steps)
 		return steps, nil
 	})
+}
+
+func listOtherParents(commit *object.Commit, parent plumbing.Hash) (others []string) {
+	for _, other := range commit.ParentHashes {
+		if other != parent {
+			others = append(others, other.String())
+		}
+	}
+	return others
 }
 
 // Differs reports whether a commit and an ancestor differ in a path accepted by touches. It reads only the mirror.
