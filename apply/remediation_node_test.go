@@ -193,7 +193,7 @@ func TestNodeNextAction(t *testing.T) {
 			action.VerbTerminate, "i-new", "failed before the retry", condition.Service},
 		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "AWS launches no instance of template version 7", condition.Service},
 		{"also if AWS lists only the latest failures", failingNode(0, rolledFrom6, launchFails(time.Minute, noCapacityMessage), func(m *input.ControlPlaneGroup) { m.Launch.MayBeOlder = true }),
-			action.VerbHalt, "", "b did not recover", condition.Service},
+			action.VerbHalt, "", "AWS launches no instance of template version 7", condition.Service},
 		{"after its time", failingNode(0, rolledFrom6, launchFails(14*time.Minute, noCapacityMessage)), action.VerbWait, "", "has failed to launch instances for 14 min", condition.AWS},
 		{"the group steps back first", failingNode(time.Hour, rolledFrom6, haltedAt7), action.VerbRollBackGroup, "", "rolls back to version 6", condition.Service},
 		{"then its instance is ended", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6), action.VerbTerminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
