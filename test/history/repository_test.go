@@ -37,6 +37,10 @@ func newRepository(w *world) *repository {
 	r.worktree, err = created.Worktree()
 	w.must(err)
 	w.must(os.Symlink(r.dir, r.remote))
+
+	// A saved region was built from another copy of this repository, so all begin with the same commit.
+	founder := &object.Signature{Name: "founder", Email: "founder@example.com", When: time.Unix(0, 0).UTC()}
+	w.mustCall(r.worktree.Commit("Begin", &git.CommitOptions{Author: founder, AllowEmptyCommits: true}))
 	return r
 }
 
