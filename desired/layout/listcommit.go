@@ -69,7 +69,7 @@ func listTree(tree commitTree, dir string, limits limits, cache *listingCache) (
 	}
 
 	listing := buildListing(found, templated)
-	if listing.StrayRules, err = findStrayRules(tree, found, func(file string) bool { return file == rulesFile }); err != nil {
+	if listing.StrayRules, err = findStrayRules(tree, found, func(file string) bool { return file != rulesFile }); err != nil {
 		return Listing{}, err
 	}
 

@@ -38,11 +38,13 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	listing = buildListing(found, templated)
 	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
 
-	isObeyed := func(at string) bool {
+	// Outside a working copy, what lies beside a named file is no part of any repository.
+	isStray := func(at string) bool {
 		e := entry{name: path.Base(at), file: filepath.Join(base, filepath.FromSlash(at))}
-		return slices.ContainsFunc(args, func(a argument) bool { return a.isRulesFile(e) })
+		isInScope := files.inRepository || slices.ContainsFunc(args, func(a argument) bool { return isBelow(e.file, a.resolved) })
+		return isInScope && !slices.ContainsFunc(args, func(a argument) bool { return a.isRulesFile(e) })
 	}
-	if listing.StrayRules, err = findStrayRules(files, found, isObeyed); err != nil {
+	if listing.StrayRules, err = findStrayRules(files, found, isStray); err != nil {
 		return Listing{}, nil, err
 	}
 

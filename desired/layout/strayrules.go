@@ -13,11 +13,11 @@ import (
 // RulesNotRegular is why quorate.yaml is not read if it is a link, a folder or a submodule.
 const RulesNotRegular = "it is not a regular file, and links are not followed; put the rules themselves into " + rulesFile
 
-// findStrayRules returns an error for each file with rules that the service would not obey. isObeyed recognizes the path that it would.
+// findStrayRules returns an error for each file with rules that the service would not obey. isStray recognizes the paths at which it would not.
 //
 // Say that a team keeps quorate.yaml beside its clusters, and not at the root. If that only meant "no rules", every change would be
 // applied without its approvals, and nothing would say so.
-func findStrayRules(files source, found findings, isObeyed func(path string) bool) (problems []kopsspec.Problem, _ error) {
+func findStrayRules(files source, found findings, isStray func(path string) bool) (problems []kopsspec.Problem, _ error) {
 	lines := map[string]int{}
 	for _, file := range found.skipped {
 		isManifest := IsYAML(file.Path) || kopsspec.BeginsLikeManifest(file.Data)
@@ -39,7 +39,7 @@ func findStrayRules(files source, found findings, isObeyed func(path string) boo
 		if err != nil {
 			return nil, err
 		}
-		if isListed || isObeyed(file) {
+		if isListed || !isStray(file) {
 			continue
 		}
 

@@ -83,3 +83,19 @@ func TestALinkInPlaceOfTheRulesIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesBesideANamedFileOutsideAWorkingCopyAreNotItsOwn(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range (files{"cluster.yaml": someCluster, "draft.yaml": someRules}) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for given, want := range map[string][]string{"cluster.yaml": nil, ".": {"draft.yaml"}} {
+		listing, _, err := ListLocal(filepath.Join(dir, given))
+		if got := listStrayFiles(listing); err != nil || !slices.Equal(got, want) {
+			t.Errorf("ListLocal(%s) finds %v, %v, want %v", given, got, err, want)
+		}
+	}
+}

@@ -19,7 +19,7 @@ func TestARemovedClusterIsToldWhatQuorateLeavesBehind(t *testing.T) {
 		n.reconcileForMinutes(3)
 
 		n.toleratesErrors = true
-		n.manifest = ""
+		n.manifest = "# The cluster is handed back to kops.\n"
 		n.reconcile()
 
 		notices := n.last.Status.Notices

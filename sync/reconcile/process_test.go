@@ -303,7 +303,7 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 	}
 	if proc.repository == nil {
 		proc.repository = newRepository(t)
-		proc.forgetEarlierRepository(t)
+		proc.forgetEarlierRepository(t, next.manifest)
 	}
 	proc.repository.commit(t, next)
 	proc.backUpEtcd(t, next.manifest)
@@ -319,15 +319,20 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 }
 
 // forgetEarlierRepository removes the commit of the service that has built a saved cluster. A new repository lacks it, which would look
-// like a force push.
-func (proc *serviceProcess) forgetEarlierRepository(t testing.TB) {
+// like another history.
+func (proc *serviceProcess) forgetEarlierRepository(t testing.TB, manifest string) {
 	t.Helper()
 	region := proc.region
 	if proc.buckets != nil {
 		region = proc.buckets
 	}
 
-	url := "s3://" + stateBucket + "/.quorate/" + clusterName + "/settings.json"
+	name := clusterName
+	if label := regexp.MustCompile(`kops\.k8s\.io/cluster: ([\w.-]+)`).FindStringSubmatch(manifest); label != nil {
+		name = label[1]
+	}
+
+	url := "s3://" + stateBucket + "/.quorate/" + name + "/settings.json"
 	settings, err := region.ReadObject(url)
 	if err != nil {
 		return // no service has run
