@@ -327,12 +327,12 @@ func (proc *serviceProcess) forgetEarlierRepository(t testing.TB, manifest strin
 		region = proc.buckets
 	}
 
-	name := clusterName
-	if label := regexp.MustCompile(`kops\.k8s\.io/cluster: ([\w.-]+)`).FindStringSubmatch(manifest); label != nil {
-		name = label[1]
+	store, name := "s3://"+stateBucket, clusterName
+	if configBase := regexp.MustCompile(`configBase: (s3://\S+)/([\w.-]+)`).FindStringSubmatch(manifest); configBase != nil {
+		store, name = configBase[1], configBase[2]
 	}
 
-	url := "s3://" + stateBucket + "/.quorate/" + name + "/settings.json"
+	url := store + "/.quorate/" + name + "/settings.json"
 	settings, err := region.ReadObject(url)
 	if err != nil {
 		return // no service has run
