@@ -23,27 +23,18 @@ func TestEveryPageIsInTheSidebar(t *testing.T) {
 		}
 	}
 	slices.Sort(listed)
-	if diff := cmp.Diff(listSitePages(t), listed); diff != "" {
+	if diff := cmp.Diff(globDocs(t, "*/*.md"), listed); diff != "" {
 		t.Errorf("the sidebar does not match the pages (-docs +docs/.vitepress/sidebar.json):\n%s", diff)
 	}
 }
 
 func TestEveryPageIsInAnIndex(t *testing.T) {
 	index := readDocsFile(t, "index.md")
-	for _, name := range listSitePages(t) {
+	for _, name := range globDocs(t, "*/*.md") {
 		if !strings.Contains(index, "]("+name+")") {
 			t.Errorf("docs/index.md has no link to %s", name)
 		}
 	}
-}
-
-// listSitePages returns the sorted paths of the pages in the site's navigation. That leaves out those that only forward the
-// links of an earlier release.
-func listSitePages(t *testing.T) []string {
-	t.Helper()
-	return slices.DeleteFunc(globDocs(t, "*/*.md"), func(name string) bool {
-		return strings.Contains(readDocsFile(t, name), "\nThis page has moved to ")
-	})
 }
 
 func globDocs(t *testing.T, pattern string) []string {
