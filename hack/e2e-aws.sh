@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Creates a small cluster in an AWS account, rolls it, corrects drift, compares it with kops, restores etcd, and deletes it. Quorate has only
-# the role that quorate iam-policy prints. See docs/how-to/adopt-a-cluster.md#test-quorate-in-your-aws-account. It needs quorate, kops, aws and git on the PATH.
+# the role that quorate iam-policy prints. See docs/how-to/test-quorate-in-your-aws-account.md. It needs quorate, kops, aws and git on the PATH.
 set -euo pipefail
 
 usage='usage: make e2e-aws ACCOUNT=123456789012 STATE_STORE=s3://bucket [REGION=us-east-1] [API_ACCESS=203.0.113.7/32] [YES=1]'

@@ -164,7 +164,7 @@ func (f *FirstPlan) describeCause(ref topology.Ref) string {
 }
 
 const terraformAdvice = "This cluster appears to have been created with kops update cluster --target terraform. " +
-	"Once Quorate manages it, do not run terraform apply or destroy on it: see https://github.com/quorate/quorate/blob/main/docs/how-to/adopt-a-cluster.md#clusters-that-terraform-manages"
+	"Once Quorate manages it, do not run terraform apply or destroy on it: see https://github.com/quorate/quorate/blob/main/docs/how-to/take-a-cluster-out-of-terraform.md"
 
 // firstPlanText returns the advice that is printed below the plan of an existing cluster that Quorate has never applied. It
 // returns nil for other plans.

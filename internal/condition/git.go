@@ -41,14 +41,14 @@ var (
 		text:   "its manifest is gone from the branch; nothing is destroyed or repaired: {do}",
 		remedy: "put it back, or hand the cluster back",
 		explanation: "Only the annotation quorate.dev/deletion deletes a cluster. Quorate monitors it until you hand it back: see " +
-			"docs/how-to/adopt-a-cluster.md#going-back-to-kops.",
+			"docs/how-to/go-back-to-kops.md.",
 	})
 
 	LeftByQuorate = CodeManifestGone.define("LeftByQuorate", message{
 		actor:       Operator,
 		text:        "a cluster that is handed back keeps what Quorate has added: {what}; {do}",
 		remedy:      "remove what you do not want; kops needs none of it",
-		explanation: "kops neither uses nor removes these. See docs/how-to/adopt-a-cluster.md#going-back-to-kops.",
+		explanation: "kops neither uses nor removes these. See docs/how-to/go-back-to-kops.md.",
 	})
 
 	DeletionUnfinished = CodeManifestGone.define("DeletionUnfinished", message{

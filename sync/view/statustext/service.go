@@ -73,7 +73,7 @@ func DescribeService(s status.Service) string {
 	case status.ServiceNone:
 		if s.Removed {
 			return "no longer managed by " + name + ", because its manifests were removed; put them back, or hand it back to kops: " +
-				"https://github.com/quorate/quorate/blob/main/docs/how-to/adopt-a-cluster.md#going-back-to-kops"
+				"https://github.com/quorate/quorate/blob/main/docs/how-to/go-back-to-kops.md"
 		}
 		return unmanaged + "; to apply commits and repair nodes, start quorate run, or read its log"
 	default:

@@ -6,23 +6,7 @@ trap 'echo "exit $?: $BASH_COMMAND" >&2; exit 1' ERR
 ln -sf "$REPOSITORY/charts" .
 
 # The programs are built already.
-go() {
-	[ "$*" != "env GOARCH" ] || { echo amd64; return; }
-	[[ $* =~ ^install\ github.com/quorate/quorate/(.+)@latest$ ]] && test -f "$REPOSITORY/${BASH_REMATCH[1]}/main.go"
-}
 make() { command make -n -C "$REPOSITORY" "$@" >/dev/null; }
-
-# There is no internet. kops must be the release that this repository pins, and other files must be in the repository.
-curl() {
-	[ "$1" = -fLo ] || return
-	case $3 in
-	https://github.com/kubernetes/kops/releases/download/*)
-		grep -qF " ${3#*/download/}" "$REPOSITORY/hack/tools/kops/releases.sha256"
-		cp "$REPOSITORY/bin/kops/kops" "$2"
-		;;
-	*) cp "$REPOSITORY/${3#https://raw.githubusercontent.com/quorate/quorate/main/}" "$2" ;;
-	esac
-}
 
 quorate() {
 	[ "$*" != "demo --exit" ] || set -- "$@" --help # the-demo-succeeds runs this very command
