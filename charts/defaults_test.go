@@ -64,12 +64,12 @@ func TestHelmAllowsEgressToItsOwnControlPlane(t *testing.T) {
 	}
 }
 
-// renderCredentialRecipes renders the values in docs/how-to/access-kubernetes.md.
+// renderCredentialRecipes renders the values in docs/how-to/set-up-aws-credentials.md.
 func renderCredentialRecipes(t *testing.T) map[string][]unstructured.Unstructured {
 	t.Helper()
 	names := []string{"pod-identity", "web-identity", "access-key"}
 	recipes := map[string][]unstructured.Unstructured{}
-	for i, file := range readDocumentedValues(t, "access-kubernetes.md", len(names)) {
+	for i, file := range readDocumentedValues(t, "set-up-aws-credentials.md", len(names)) {
 		recipes[names[i]] = render(t, append(slices.Clone(minimalValues), "--values", file)...)
 	}
 	return recipes
@@ -115,7 +115,7 @@ func TestKopsTrustsTheTokenOfThePod(t *testing.T) {
 		t.Errorf("the token is in the file %s, want %s", token.Path, tokenFile)
 	}
 
-	page, err := os.ReadFile("../docs/how-to/access-kubernetes.md")
+	page, err := os.ReadFile("../docs/how-to/set-up-aws-credentials.md")
 	if err != nil {
 		t.Fatal(err)
 	}

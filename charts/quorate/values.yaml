@@ -55,7 +55,7 @@ replicas: 2
 podDisruptionBudget:
   enabled: true
 
-# The pods never use their node's role. EKS Pod Identity needs none of these values. See docs/how-to/access-kubernetes.md#aws-credentials.
+# The pods never use their node's role. EKS Pod Identity needs none of these values. See docs/how-to/set-up-aws-credentials.md.
 aws:
   # IAM roles for service accounts (IRSA) on a cluster without the pod identity webhook, such as one of kops.
   webIdentity:
