@@ -40,7 +40,7 @@ credentials:
     sshPassphrase: "" # passphrase of the ssh key, if it has one
     knownHosts: "" # host keys for ssh
     webhookSecret: "" # to verify webhook signatures
-    trustedKeys: "" # public keys, of which one must have signed the head; see docs/how-to/connect-a-git-host.md#require-signed-commits
+    trustedKeys: "" # public keys, of which one must have signed the head; see docs/how-to/require-signed-commits.md
 
 # Only plan, and change nothing. This runs one pod, and needs only a read-only role. See docs/how-to/deploy.md.
 planOnly: false
