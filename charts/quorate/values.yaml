@@ -108,7 +108,7 @@ webhook:
 
 # An existing Secret whose file lists whom to notify of what, one receiver per line:
 #   slack https://hooks.slack.com/services/T000/B000/XXXX environments=prod kinds=problems
-# See docs/how-to/use-the-web-ui.md#notifications.
+# See docs/how-to/send-notifications.md.
 notifications:
   secret: ""
   key: notify
