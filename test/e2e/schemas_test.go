@@ -17,6 +17,8 @@ func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
 		"docs/reference/rules.md",
 		"docs/how-to/require-approvals.md",
 		"docs/how-to/set-maintenance-windows.md",
+		"docs/how-to/promote-between-environments.md",
+		"docs/tutorials/put-staging-before-prod.md",
 	} {
 		text := example.FindString(readText(t, filepath.Join(repositoryRoot, page)))
 		if text == "" {
