@@ -34,7 +34,7 @@ var (
 		"deletion": {
 			validate:    validateClusterName,
 			valueDoc:    "the cluster's name",
-			description: "Deletes the cluster and every resource it owns ([deleting a cluster](../how-to/change-a-cluster.md#delete-a-cluster))",
+			description: "Deletes the cluster and every resource it owns ([deleting a cluster](../how-to/delete-a-cluster.md))",
 		},
 		pausedAnnotation: {
 			validate:    validateNotBlank,
@@ -157,12 +157,12 @@ var (
 		rotateKeys: {
 			validate:    validateRotation,
 			valueDoc:    "any new word, optionally with keysets: `\"2027-01\"`, `\"2027-01:kubernetes-ca,service-account\"`",
-			description: "Rotates all keysets, or the named ones, once ([rotating keys](../how-to/change-a-cluster.md#rotate-keys))",
+			description: "Rotates all keysets, or the named ones, once ([rotating keys](../how-to/rotate-keys.md))",
 		},
 		allowDowntime: {
 			validate: validateBool,
 			valueDoc: "`true`, `false` (default)",
-			description: "Lets Quorate take the API and etcd down, either to [stop the cluster](../how-to/change-a-cluster.md#stop-a-cluster) or to " +
+			description: "Lets Quorate take the API and etcd down, either to [stop the cluster](../how-to/stop-a-cluster.md) or to " +
 				"replace its only control-plane node. It has no effect on rollouts with several control-plane nodes",
 		},
 		cloudOnly: {
@@ -174,14 +174,14 @@ var (
 		refreshImage: {
 			validate:    validateNotBlank,
 			valueDoc:    "any new text: `\"CVE-2026-1234\"`",
-			description: "Resolves the image name of every group to an AMI again, once ([images](../how-to/change-a-cluster.md#update-node-images))",
+			description: "Resolves the image name of every group to an AMI again, once ([images](../how-to/update-node-images.md))",
 			actsOnAWS:   true,
 		},
 		followImage: {
 			validate: validateBool,
 			valueDoc: "`true`, `false` (default)",
 			description: "Rolls out newer images without a commit. The maintenance windows in `quorate.yaml` still apply " +
-				"([images](../how-to/change-a-cluster.md#update-node-images))",
+				"([images](../how-to/update-node-images.md))",
 		},
 		kopsVersion: {
 			validate: validateKopsVersion,

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// Annotations that say when the name of an image is resolved again; see docs/how-to/change-a-cluster.md#update-node-images.
+// Annotations that say when the name of an image is resolved again; see docs/how-to/update-node-images.md.
 const (
 	refreshImage = "refresh-image"
 	followImage  = "follow-image"

@@ -324,7 +324,7 @@ func (i *instance) gotBadLabel() bool {
 	return i.stays() && readLabeling(i.Tags).Labels.Project == badProject && i.launchedWith.Labels.Project != badProject
 }
 
-// isWatchedForLabels is false for a node that is to be replaced; see docs/how-to/change-a-cluster.md#change-tags-and-labels.
+// isWatchedForLabels is false for a node that is to be replaced; see docs/how-to/change-tags-and-labels.md.
 func (c *cluster) isWatchedForLabels(i *instance) bool {
 	return !i.isOutdated() && c.operator.template(c.operator.head().spec, i.group.name) == i.Template
 }
