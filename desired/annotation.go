@@ -78,7 +78,7 @@ var (
 			validate: validateLifecycleOverrides,
 			valueDoc: "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
 			description: "Marks resources that another team manages. Quorate only compares them, or ignores them " +
-				"([ownership](../how-to/correct-drift.md#leave-resources-to-another-team))",
+				"([ownership](../how-to/share-with-other-teams.md#leave-resources-to-another-team))",
 			actsOnAWS: true,
 		},
 		removeUnmanaged: {
@@ -86,7 +86,7 @@ var (
 			valueDoc: "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
 			description: "Lists AWS resources that were added outside Git and that Quorate should remove. " +
 				"`exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none " +
-				"([ownership](../how-to/correct-drift.md#remove-something-that-is-unmanaged))",
+				"([ownership](../how-to/share-with-other-teams.md#remove-something-that-is-unmanaged))",
 			actsOnAWS: true,
 		},
 
@@ -101,7 +101,7 @@ var (
 			validate: validateShares,
 			valueDoc: "a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
 			description: "Lets another cluster use something that belongs to this one " +
-				"([sharing](../how-to/correct-drift.md#share-something-between-clusters))",
+				"([sharing](../how-to/share-between-clusters.md#share-something-between-clusters))",
 		},
 
 		rollAt: {

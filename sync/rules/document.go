@@ -8,7 +8,7 @@ type document struct {
 	Environments []environmentDocument `yaml:"environments" doc:"a manifest belongs to the first one whose paths match"`
 	AtOnce       int                   `yaml:"atOnce" doc:"how many clusters may change at once; no limit by default"`
 	QuorumAtOnce int                   `yaml:"quorumAtOnce" doc:"how many of these changes may affect a quorum"`
-	Adopt        []string              `yaml:"adopt" doc:"names of existing clusters that a pull request may [add and plan](../how-to/correct-drift.md#clusters-outside-the-repository)"`
+	Adopt        []string              `yaml:"adopt" doc:"names of existing clusters that a pull request may [add and plan](../how-to/share-between-clusters.md#clusters-outside-the-repository)"`
 	StateStore   string                `yaml:"stateStore" doc:"s3://BUCKET, for manifests without configBase"`
 }
 
