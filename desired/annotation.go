@@ -94,7 +94,7 @@ var (
 			validate: validateVerifyInterval,
 			valueDoc: "`true` (every six hours), `false` (default), or an interval of at least 15 minutes: `\"1h\"`",
 			description: "Has the service download the newest etcd backups, which hold all Secrets, " +
-				"and test that they can be restored ([backups](../how-to/restore-etcd.md#verify-backups))",
+				"and test that they can be restored ([backups](../how-to/verify-backups.md))",
 		},
 
 		shareAnnotation: {
