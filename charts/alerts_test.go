@@ -25,12 +25,12 @@ func TestAlertsAndTheirMetricsAreDocumented(t *testing.T) {
 		}
 		return all
 	}
-	rules, page, known := read("quorate/rules.yaml"), read("../docs/how-to/on-call.md"), read("../docs/reference/metrics.md")
+	rules, page, known := read("quorate/rules.yaml"), read("../docs/how-to/respond-to-an-alert.md"), read("../docs/reference/metrics.md")
 	alerts := find(`- alert: (\w+)`, rules)
 	if d := cmp.Diff(find(`(?m)^## (Quorate\w+)$`, page), alerts); d != "" || len(alerts) == 0 {
-		t.Errorf("-docs/how-to/on-call.md +rules.yaml:\n%s", d)
+		t.Errorf("-docs/how-to/respond-to-an-alert.md +rules.yaml:\n%s", d)
 	}
-	if d := cmp.Diff(find(`runbook_url: \S+/docs/how-to/on-call.md#(\w+)`, rules), find(`(\w+)`, strings.ToLower(strings.Join(alerts, " ")))); d != "" {
+	if d := cmp.Diff(find(`runbook_url: \S+/docs/how-to/respond-to-an-alert.md#(\w+)`, rules), find(`(\w+)`, strings.ToLower(strings.Join(alerts, " ")))); d != "" {
 		t.Errorf("runbook_url anchors do not match the alert names (-anchors +names):\n%s", d)
 	}
 	for _, name := range find(`\b(quorate_\w+)`, rules+read("quorate/dashboard.json")) {

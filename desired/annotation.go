@@ -39,7 +39,7 @@ var (
 		pausedAnnotation: {
 			validate:    validateNotBlank,
 			valueDoc:    "your reason for pausing; `false` does not pause",
-			description: "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](../how-to/on-call.md#pause-one-cluster))",
+			description: "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](../how-to/pause-a-cluster.md))",
 		},
 		"prune": {
 			validate:    validateBool,

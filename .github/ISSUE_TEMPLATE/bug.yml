@@ -24,7 +24,7 @@ body:
       description: |
         While the fault lasts, run `quorate doctor PATH --cluster NAME --plan-only --bundle bundle.json`, and drop the file here.
         It has no keys or manifests, but it does have your account ID and the names of your resources:
-        see [what a bundle contains](https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#what-a-bundle-contains).
+        see [what a bundle contains](https://github.com/quorate/quorate/blob/main/docs/how-to/report-a-bug.md#what-a-bundle-contains).
         If you cannot publish it, or no cluster is involved, say so instead.
     validations:
       required: true
