@@ -199,7 +199,7 @@ var (
 			validate: validateDefragThreshold,
 			valueDoc: "a percentage from 1 to 90, `\"50\"` by default, or `\"off\"`",
 			description: "Defragments an etcd member when its database reaches this share of the quota, " +
-				"and a quarter of it is unused ([etcd maintenance](../how-to/maintain-etcd.md))",
+				"and a quarter of it is unused ([etcd maintenance](../how-to/keep-etcd-from-filling-up.md))",
 		},
 		defragSchedule: {
 			validate: validateDefragSchedule,

@@ -147,7 +147,7 @@ var (
 	EtcdOutdated = CodeEtcdOutdated.define("EtcdOutdated", message{
 		actor:  Operator,
 		text:   "a member of etcd {etcd} runs version {running}, and should run {wanted}",
-		remedy: "follow https://github.com/quorate/quorate/blob/main/docs/how-to/maintain-etcd.md#when-etcd-is-not-upgraded",
+		remedy: "follow https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#etcd-is-not-upgraded",
 		explanation: "etcd works, but etcd-manager has not finished its upgrade. Until it has, it cannot replace a member that has " +
 			"lost its data.",
 	})

@@ -134,7 +134,7 @@ func checkDatabaseSize(report etcdstatus.Report) []Finding {
 		case len(report.NoSpace) > 0:
 			action = ""
 		case size.Free() >= size.File/4: // a defragmentation frees enough
-			action = "quorate run defragments it in the next maintenance window; see https://github.com/quorate/quorate/blob/main/docs/how-to/maintain-etcd.md if it does not"
+			action = "quorate run defragments it in the next maintenance window; see https://github.com/quorate/quorate/blob/main/docs/how-to/keep-etcd-from-filling-up.md if it does not"
 		}
 
 		if used >= etcdstatus.FullPercent {
