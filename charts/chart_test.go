@@ -131,7 +131,7 @@ func readDocumentedValues(t *testing.T, name string, want int) (files []string) 
 }
 
 func TestHelmRendersDocumentedValues(t *testing.T) {
-	for _, file := range readDocumentedValues(t, "deploy.md", 2) {
+	for _, file := range readDocumentedValues(t, "deploy-with-helm.md", 2) {
 		render(t, "--values", file)
 	}
 }
@@ -462,18 +462,22 @@ func TestKubernetesAcceptsRenderedObjects(t *testing.T) {
 	}
 }
 
-// The script the-on-call-page-works runs the page's other commands.
+// The script the-on-call-page-works runs the pages' other commands.
 func TestKubectlCommandsOfTheOnCallPage(t *testing.T) {
-	page, err := os.ReadFile("../docs/how-to/on-call.md")
-	if err != nil {
-		t.Fatal(err)
+	var pages []byte
+	for _, name := range []string{"pause-a-cluster.md", "on-call.md", "respond-to-an-alert.md"} {
+		page, err := os.ReadFile("../docs/how-to/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, page...)
 	}
 	objects := renderRelease(t, "quorate", minimalValues...) // the release that the manual installs
 	control := kubetest.Start(t)
 	install(t, control, "quorate", objects)
 
 	programs := filepath.Dir(testprocess.Require(t, "kubernetes/kubectl"))
-	commands := regexp.MustCompile(`(?m)^ *kubectl .+$`).FindAllString(string(page), -1)
+	commands := regexp.MustCompile(`(?m)^ *kubectl .+$`).FindAllString(string(pages), -1)
 	// The first command stops the service, and later ones read its pods.
 	for _, command := range slices.Backward(commands) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", command)

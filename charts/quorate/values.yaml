@@ -1,4 +1,4 @@
-# values.schema.json validates these values. See docs/how-to/deploy.md.
+# values.schema.json validates these values. See docs/how-to/prepare-for-production.md.
 # The pages that these comments name are below https://github.com/quorate/quorate/blob/main/.
 
 image: # no image is published yet
@@ -15,7 +15,7 @@ repository:
   tag: "" # follow this tag instead of the branch
   commit: "" # a full 40-digit hash, instead of a branch or tag
   path: ""
-  shard: "" # this release's name, if several releases watch different paths; see docs/how-to/deploy.md#shard-a-repository
+  shard: "" # this release's name, if several releases watch different paths; see docs/how-to/run-many-clusters.md#shard-a-repository
 
 # The kops state store, such as s3://state.example.com. Required unless planOnly: a new pod finds its clusters there while Git is down.
 stateStore: ""
@@ -42,13 +42,13 @@ credentials:
     webhookSecret: "" # to verify webhook signatures
     trustedKeys: "" # public keys, of which one must have signed the head; see docs/how-to/require-signed-commits.md
 
-# Only plan, and change nothing. This runs one pod, and needs only a read-only role. See docs/how-to/deploy.md.
+# Only plan, and change nothing. This runs one pod, and needs only a read-only role. See docs/how-to/prepare-for-production.md.
 planOnly: false
 
 # Plan pull requests even on a node without Landlock, where their authors could make kops read the pod's credentials.
 planWithoutSandbox: false
 
-# One replica is the leader, and the others are on standby. See docs/how-to/deploy.md.
+# One replica is the leader, and the others are on standby. See docs/how-to/prepare-for-production.md.
 replicas: 2
 
 # Lets drains evict only one replica at a time. A single replica gets no budget.
@@ -149,7 +149,7 @@ arguments: []
 # More environment variables, such as HTTPS_PROXY, in the format of a container's env.
 env: []
 
-# More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/how-to/deploy.md.
+# More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/how-to/prepare-for-production.md.
 extraVolumes: []
 extraVolumeMounts: []
 extraInitContainers: []

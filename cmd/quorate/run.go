@@ -112,7 +112,7 @@ func addServiceFlags(cmd *cobra.Command, cfg *sync.Config) {
 	})
 	addGroupedFlags(cmd, groupRepository, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.Shard, "shard", "",
-			"name of this service among several that each manage one --path of the repository; see https://github.com/quorate/quorate/blob/main/docs/how-to/deploy.md#shard-a-repository")
+			"name of this service among several that each manage one --path of the repository; see https://github.com/quorate/quorate/blob/main/docs/how-to/run-many-clusters.md#shard-a-repository")
 	})
 	addGroupedFlags(cmd, groupGitHost, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.WebhookAddress, "webhook-listen", "",

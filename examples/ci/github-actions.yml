@@ -1,4 +1,4 @@
-# Copy this file to .github/workflows/quorate.yml. docs/how-to/deploy.md#run-from-ci lists the variables and the IAM roles.
+# Copy this file to .github/workflows/quorate.yml. docs/how-to/run-from-ci.md lists the variables and the IAM roles.
 name: quorate
 
 on:

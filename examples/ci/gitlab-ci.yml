@@ -1,4 +1,4 @@
-# Copy these jobs into .gitlab-ci.yml. docs/how-to/deploy.md#run-from-ci lists the variables and the IAM roles.
+# Copy these jobs into .gitlab-ci.yml. docs/how-to/run-from-ci.md lists the variables and the IAM roles.
 variables:
   GIT_HOST: gitlab
   GIT_DEPTH: "0"

@@ -45,7 +45,7 @@ func (r Release) labels() map[string]string {
 		"org.opencontainers.image.description":   "Keeps highly available Kubernetes clusters on AWS equal to what a Git repository says",
 		"org.opencontainers.image.url":           "https://github.com/quorate/quorate",
 		"org.opencontainers.image.source":        "https://github.com/quorate/quorate",
-		"org.opencontainers.image.documentation": "https://github.com/quorate/quorate/blob/main/docs/how-to/deploy.md",
+		"org.opencontainers.image.documentation": "https://github.com/quorate/quorate/blob/main/docs/how-to/prepare-for-production.md",
 		"org.opencontainers.image.licenses":      "Apache-2.0",
 		"org.opencontainers.image.version":       r.Version,
 		"org.opencontainers.image.revision":      r.Revision,
