@@ -57,7 +57,7 @@ var (
 			validate: validateConfirmations,
 			valueDoc: "IDs that a plan or a status prints, separated by commas: `drift-3fa2b81c90de`",
 			description: "Confirms one action once, such as a restore, the retry of a halted rollout or the correction of drift. " +
-				"An ID that matches nothing has no effect ([confirmations](../how-to/require-approvals.md#confirm-an-action))",
+				"An ID that matches nothing has no effect ([confirmations](../how-to/confirm-an-action.md))",
 		},
 
 		driftModes: {

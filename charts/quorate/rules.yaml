@@ -1,5 +1,5 @@
 # Prometheus alerts. With the Prometheus operator, set prometheusRule.enabled to install them as a PrometheusRule.
-# docs/how-to/on-call.md has a runbook for each alert.
+# docs/how-to/respond-to-an-alert.md has a runbook for each alert.
 groups:
   - name: quorate
     rules:

@@ -1,4 +1,4 @@
-# values.schema.json validates these values. See docs/how-to/prepare-for-production.md.
+# values.schema.json validates these values. See docs/how-to/deploy-with-helm.md.
 # The pages that these comments name are below https://github.com/quorate/quorate/blob/main/.
 
 image: # no image is published yet
@@ -48,7 +48,7 @@ planOnly: false
 # Plan pull requests even on a node without Landlock, where their authors could make kops read the pod's credentials.
 planWithoutSandbox: false
 
-# One replica is the leader, and the others are on standby. See docs/how-to/prepare-for-production.md.
+# One replica is the leader, and the others are on standby. See docs/concepts/how-quorate-works.md#leader-and-standby.
 replicas: 2
 
 # Lets drains evict only one replica at a time. A single replica gets no budget.
@@ -119,7 +119,7 @@ serviceMonitor:
   interval: ""
   labels: {}
 
-# A PrometheusRule with the alerts in the chart's rules.yaml. docs/how-to/on-call.md explains them.
+# A PrometheusRule with the alerts in the chart's rules.yaml. docs/how-to/respond-to-an-alert.md explains them.
 prometheusRule:
   enabled: false
   labels: {}
@@ -149,7 +149,7 @@ arguments: []
 # More environment variables, such as HTTPS_PROXY, in the format of a container's env.
 env: []
 
-# More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/how-to/prepare-for-production.md.
+# More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/how-to/deploy-with-helm.md.
 extraVolumes: []
 extraVolumeMounts: []
 extraInitContainers: []

@@ -1,4 +1,4 @@
-# Copy this file to .github/workflows/quorate-upgrade.yml. docs/how-to/upgrade-kubernetes.md lists the variables.
+# Copy this file to .github/workflows/quorate-upgrade.yml. docs/how-to/schedule-upgrades.md lists the variables.
 name: quorate-upgrade
 
 on:

@@ -1,4 +1,4 @@
-# Copy this job into .gitlab-ci.yml. docs/how-to/upgrade-kubernetes.md lists the variables.
+# Copy this job into .gitlab-ci.yml. docs/how-to/schedule-upgrades.md lists the variables.
 upgrade:
   image: debian:13
   rules:

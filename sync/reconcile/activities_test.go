@@ -35,7 +35,7 @@ type simulatedDay struct {
 	count int
 }
 
-// activities simulate the changes that the rows of docs/how-to/share-with-other-teams.md allow.
+// activities simulate the changes that the rows of docs/reference/drift.md allow.
 var activities = map[string]func(d *simulatedDay){
 	"capacity": func(d *simulatedDay) {
 		g := d.group(workers)

@@ -202,7 +202,7 @@ func (k *kubernetes) blocksDrain(i *instance) bool {
 	return (slices.Contains(ready, i.ID) && missing >= k.maxUnavailable) || (hasPod && missing > k.maxUnavailable)
 }
 
-// deleteCrashingPods does what docs/how-to/replace-nodes.md says about the pods that block a drain.
+// deleteCrashingPods does what docs/how-to/unblock-a-drain.md says about the pods that block a drain.
 func (k *kubernetes) deleteCrashingPods() {
 	for _, pod := range k.Pods(appNamespace) {
 		if k.cordoned[pod.Spec.NodeName] && !kubesim.IsPodReady(pod) {

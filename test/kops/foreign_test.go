@@ -22,7 +22,7 @@ type foreignChange struct {
 	name string
 	// calls are separated by newlines. The change is present while the response to read contains marker.
 	calls, read, marker string
-	// kopsKeeps is true if the change survives kops update cluster --yes. The table in docs/how-to/share-with-other-teams.md is based
+	// kopsKeeps is true if the change survives kops update cluster --yes. The table in docs/reference/drift.md#what-quorate-removes is based
 	// on this field.
 	kopsKeeps bool
 }
@@ -197,7 +197,7 @@ func TestKopsKeepsNothingThatQuorateRemoves(t *testing.T) {
 			t.Errorf("%s: Quorate removes the change, want it kept because kops keeps it", c.name)
 		}
 		if byKops[c.name] != c.kopsKeeps {
-			t.Errorf("%s: kept by kops = %t, want the opposite; update foreignChanges and docs/how-to/share-with-other-teams.md", c.name, byKops[c.name])
+			t.Errorf("%s: kept by kops = %t, want the opposite; update foreignChanges and docs/reference/drift.md#what-quorate-removes", c.name, byKops[c.name])
 		}
 	}
 }

@@ -498,7 +498,7 @@ func checkSameToKops(t *testing.T, byQuorate *kopstest.World, byKops ...*kopstes
 }
 
 // dropCiliumRollSetting forgets a change to the bootstrap channel that only gives Cilium its needsRollingUpdate back. Without
-// Kubernetes, as here, a new tag leaves that line out (docs/how-to/change-tags-and-labels.md).
+// Kubernetes, as here, a new tag leaves that line out (docs/reference/node-changes.md).
 func dropCiliumRollSetting(pending map[string]string) {
 	const task = "BootstrapChannel/" + name + "-addons-bootstrap"
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// testKeyRotation rotates all keysets by a commit, as docs/how-to/change-a-cluster.md describes.
+// testKeyRotation rotates all keysets by a commit, as docs/how-to/rotate-keys.md describes.
 func (c *cluster) testKeyRotation(t *testing.T) {
 	c.run(t, "cp .kube/config old-kubeconfig")
 	oldCredentials := map[string]string{

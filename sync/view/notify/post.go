@@ -112,7 +112,7 @@ func teamsPayload(notice Notice) any {
 	}
 }
 
-// A webhookEvent is the generic JSON payload, which docs/how-to/send-notifications.md describes.
+// A webhookEvent is the generic JSON payload, which docs/reference/notifications.md#webhook-payload describes.
 type webhookEvent struct {
 	Title       string    `json:"title"`
 	Cluster     string    `json:"cluster"`
