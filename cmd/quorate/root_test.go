@@ -135,6 +135,9 @@ func formatCommandSection(c, shared *cobra.Command) string {
 	own := &cobra.Command{}
 	var names []string
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
 		if other := shared.Flags().Lookup(f.Name); other != nil && definitionOf(other) == definitionOf(f) {
 			names = append(names, "`--"+f.Name+"`")
 		} else {
