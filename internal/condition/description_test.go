@@ -33,7 +33,7 @@ func TestDescribe(t *testing.T) {
 			want: Description{
 				Reason:  "instance i-0a1ae8d218ceb8c39 stays until i-0c643244e028889d3 has scale-in protection",
 				Who:     Service,
-				Details: "because Auto Scaling would end that to balance the zones",
+				Details: "because Auto Scaling would terminate that one to balance the zones",
 			},
 		},
 		"the command of a remedy keeps the name that AWS knows": {

@@ -200,7 +200,7 @@ var (
 	GroupDeleted = CodeWorkersMissing.define("GroupDeleted", message{
 		actor:  Operator,
 		text:   "{group} has been deleted in AWS",
-		remedy: "if Quorate is not creating it again, resolve what the sync status reports",
+		remedy: "wait for Quorate to create it again; if it does not, quorate status says why under Sync",
 		explanation: "The manifests that were last applied have this group. Quorate creates it again as it was, without waiting for a " +
 			"window, unless the cluster is paused, only reports drift, or has invalid manifests or rules.",
 	})
@@ -208,7 +208,7 @@ var (
 	GroupScaledDown = CodeWorkersMissing.define("GroupScaledDown", message{
 		actor:  Operator,
 		text:   "{group} has been scaled down in AWS: it has {count} instances, and its minSize is {least}",
-		remedy: "commit the lower minSize; or, if Quorate is not raising it again, resolve what the sync status reports",
+		remedy: "commit the lower minSize, or wait for Quorate to raise it again; if it does not, quorate status says why under Sync",
 		explanation: "The group's minimum size in AWS is below the one that was last applied. Quorate raises it again, without waiting " +
 			"for a window, unless the cluster is paused, only reports drift, or has invalid manifests or rules.",
 	})

@@ -378,7 +378,7 @@ var (
 
 	WorkloadOnTrial = CodePaceWaits.define("WorkloadOnTrial", message{
 		actor: Service,
-		text:  "{workload} must run for 5 minutes on the new nodes before pods leave more old ones",
+		text:  "{workload} must run for 5 minutes on the new nodes before more old nodes are drained",
 		explanation: "If the manifests set neither maxSurge nor maxUnavailable, at most a quarter of a group, or two nodes, are drained " +
 			"in the first five minutes of a workload on the new nodes.",
 	})
@@ -394,13 +394,13 @@ var (
 
 	LargerZoneFirst = CodePaceWaits.define("LargerZoneFirst", message{
 		actor:       Service,
-		text:        "instance {instance} is drained, and is terminated after an old one in a larger zone",
+		text:        "instance {instance} is drained; to keep the zones balanced, an old instance in a larger zone is terminated first",
 		explanation: "Auto Scaling launches and terminates instances of its own accord once a zone has two more than another.",
 	})
 
 	ZonesUnbalanced = CodePaceWaits.define("ZonesUnbalanced", message{
 		actor: Service,
-		text:  "instance {instance} stays until {other} has scale-in protection, because Auto Scaling would end that to balance the zones",
+		text:  "instance {instance} stays until {other} has scale-in protection, because Auto Scaling would terminate that one to balance the zones",
 		explanation: "Auto Scaling does not drain the instance that it terminates. Quorate protects the instances of a group while it " +
 			"has more than its size.",
 	})
@@ -419,7 +419,7 @@ var (
 
 	WorkersStayFirst = CodePaceWaits.define("WorkersStayFirst", message{
 		actor:       AWS,
-		text:        "the remaining worker groups must be ready first: {why}",
+		text:        "no node is removed until the remaining worker groups are ready: {why}",
 		explanation: "Nodes are removed only when the remaining groups have their minimum of Ready nodes.",
 	})
 )
@@ -511,7 +511,7 @@ var (
 
 	InstanceLeft = CodeInstanceReplaced.define("InstanceLeft", message{
 		actor:       AWS,
-		text:        "instance {instance} is already being terminated, or is not the only one of its group",
+		text:        "instance {instance} is not replaced now: it is already being terminated, or its group has a second instance",
 		explanation: "The group's instances changed since they were last read. The next reconcile reads them again.",
 	})
 
@@ -639,7 +639,7 @@ var (
 
 	VolumeKept = CodeControlPlaneRecovers.define("VolumeKept", message{
 		actor:       AWS,
-		text:        "the volume stays attached: its instance is {state} now",
+		text:        "the volume is not detached after all, because its instance is {state} now",
 		explanation: "The instance changed state after Quorate decided to detach the volume.",
 	})
 

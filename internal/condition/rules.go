@@ -97,7 +97,7 @@ var (
 
 	OtherUnobserved = CodeWaitingForOtherClusters.define("OtherUnobserved", message{
 		actor:       Service,
-		text:        "{cluster} must be reconciled once first, because it may be changing or unhealthy",
+		text:        "Quorate must check {cluster} first: it has no record of that cluster, which may be changing or unhealthy",
 		explanation: "The service has no record of that cluster, because the cluster is new or the record was lost.",
 	})
 

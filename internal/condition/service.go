@@ -95,7 +95,7 @@ var (
 
 	DocumentKeptAside = CodeStateUnreadable.define("DocumentKeptAside", message{
 		actor:  Operator,
-		text:   "the service's {what} was damaged, and has begun anew; its content is kept in {copy}; {do}",
+		text:   "the service's {what} was damaged, so Quorate has started an empty one; the old content is kept in {copy}; {do}",
 		remedy: "delete that copy, or first stop the service and restore the document from it",
 		explanation: "One damaged document of the service must not stop every cluster. What it held is missing, such as queued " +
 			"notifications, soak times, the approvals of open pull requests, or the key that signs the audit log.",
@@ -140,7 +140,7 @@ var (
 		text:   "a newer Quorate wrote {what} in format {format}, and this one reads up to {known}; {do}",
 		remedy: "upgrade Quorate",
 		explanation: "Quorate does not overwrite or act on state that it may misread. To go back to an older release, see " +
-			"docs/how-to/upgrade-quorate.md.",
+			"docs/how-to/downgrade-quorate.md.",
 	})
 )
 
