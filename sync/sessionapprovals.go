@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// JudgeLocal says whether a command may apply its manifests. If they need approvals or have no past, and repo has a URL, it first judges that branch as
-// a service would, up to the command's commit.
+// JudgeLocal says whether a command may apply its manifests. If they need approvals or have no past, and repo has a URL, it first
+// judges that branch as a service would, up to the command's commit.
 func (s *Service) JudgeLocal(ctx context.Context, local authorization.Local, repo RepositoryConfig) (authorization.LocalVerdict, error) {
 	store, err := s.access.ClusterStore(ctx, local.Manifests.Cluster)
 	if err != nil {
@@ -57,6 +57,22 @@ func (s *Service) JudgeLocal(ctx context.Context, local authorization.Local, rep
 		verdict.Missing = cluster
 	}
 	return verdict, err
+}
+
+// FindStoredRules returns the text of the rules that were last stored with one of the clusters, or "". It leaves out the state stores
+// that it cannot read, such as those of another account.
+func (s *Service) FindStoredRules(ctx context.Context, clusters []desired.Cluster) string {
+	var newest authorization.Stored
+	for _, cluster := range clusters {
+		store, err := s.access.ClusterStore(ctx, cluster)
+		if err != nil {
+			continue
+		}
+		if stored, _ := authorization.Load(ctx, store); stored.Serial > newest.Serial {
+			newest = stored
+		}
+	}
+	return newest.Rules
 }
 
 // judgeBranch stores the verdict for one cluster at the command's commit. It returns what the cluster lacks there, and what the rules do.

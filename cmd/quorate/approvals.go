@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -11,11 +12,14 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // addApprovalFlags adds the flags with which a command asks the Git host for the approvals of its commits.
@@ -55,11 +59,24 @@ func (a *applier) checkApprovals(
 	}
 
 	verdict, err := a.service.JudgeLocal(ctx, local, a.repository)
+
+	// Say that one push adds a cluster, and an environment without approvals for it. Only the other clusters know the rules from before.
+	isFirst := !verdict.HasPast && (verdict.Next != nil || !local.Exists)
+	if isUnchecked := isFirst && change.head != "" && a.repository.Git.URL == ""; isUnchecked && err == nil {
+		all, _ := readManifests(ctx, change.cluster.StateStore(), nil, found.folder) // their problems do not stop this cluster
+		if local.OthersRules = a.service.FindStoredRules(ctx, all.clusters); local.OthersRules != "" {
+			verdict, err = a.service.JudgeLocal(ctx, local, a.repository)
+		}
+	}
 	if err != nil {
 		return authorization.LocalVerdict{}, explainAWSError(err)
 	}
-	if verdict.Missing == "" || slices.Contains(change.confirmed, verdict.ID) {
+
+	if slices.Contains(change.confirmed, verdict.ID) {
 		return verdict, nil
+	}
+	if verdict.Missing == "" {
+		return verdict, change.checkServiceRules(ctx, found, verdict)
 	}
 
 	remedy := "Merge an approved pull request."
@@ -68,6 +85,34 @@ func (a *applier) checkApprovals(
 	}
 	return authorization.LocalVerdict{}, errorWithHint("nothing was changed: "+verdict.Missing,
 		remedy+" To apply them without approvals, read the plan, and add --confirm "+verdict.ID)
+}
+
+// checkServiceRules fails if a service has other rules than the manifests, unless a later commit has made the difference.
+//
+// Say that a colleague has merged a freeze, and Ann has not pulled since. Her quorate.yaml does not forbid her change, but only because
+// it is old.
+func (c localChange) checkServiceRules(ctx context.Context, found foundRules, verdict authorization.LocalVerdict) error {
+	if verdict.ReplacesRulesOf == "" {
+		return nil
+	}
+	if _, service, err := c.readServiceCommit(ctx); err != nil || !service.Managed {
+		return err
+	}
+
+	problem := "this working copy lacks that commit"
+	switch {
+	case c.head == "":
+		problem = "these manifests are in no clone"
+	case !gitrepo.IsInLocalHistory(found.folder, c.head, verdict.ReplacesRulesOf):
+	case gitrepo.IsCommitted(found.folder, c.head, rules.File, found.text):
+		return nil
+	default:
+		problem = "the edit here is not committed"
+	}
+
+	message := fmt.Sprintf("nothing was changed: %s differs from the rules that the service has as of commit %.10s, and %s",
+		rules.File, printable.Line(verdict.ReplacesRulesOf), problem)
+	return errorWithHint(message, "Use a current clone with the rules as they are committed. If Git is down, read the plan, and add --confirm "+verdict.ID)
 }
 
 // listReleaseIDs returns the IDs in --confirm for manifests that lack their approvals or their history.

@@ -264,6 +264,12 @@ func TestJudgeLocal(t *testing.T) {
 			stored: recorded, local: Local{Manifests: applied, Rules: &Version{Rules: labRules + "atOnce: 2\n"}, Exists: true},
 			wantMissing: "the rules", wantSaved: true,
 		},
+		"a new cluster with rules of its own": {
+			local: Local{Manifests: inDev, Rules: none, Commit: "b", OthersRules: labRules}, wantMissing: "the rules", wantSaved: true,
+		},
+		"an adoption with rules of its own": {
+			local: Local{Manifests: inDev, Rules: none, Commit: "b", Exists: true, OthersRules: labRules}, wantMissing: "the rules", wantSaved: true,
+		},
 		"no rules and no record":       {local: inClone(open, none)},
 		"a free change with no record": {local: inClone(tagged, book), wantMissing: "nothing records", wantSaved: true},
 		"an adoption":                  {local: Local{Manifests: open, Rules: book, Commit: "b", Exists: true}, wantSaved: true},

@@ -79,7 +79,7 @@ func (p *Pass) judgeCluster(ctx context.Context, wanted Version, paths []string)
 	return verdict
 }
 
-// needsNoWalk reports whether a version is authorized without a request: its rules have never asked for approvals, or it is stored
+// needsNoWalk reports whether a version is authorized without a request: it has never had rules, or it is stored
 // already. [Check.Verify] finds a document that this process has not seen.
 func (p *Pass) needsNoWalk(wanted Version, paths []string) bool {
 	entry := p.record.Entries[wanted.Cluster.Name]
@@ -89,15 +89,20 @@ func (p *Pass) needsNoWalk(wanted Version, paths []string) bool {
 	case known.isStale:
 		return false
 	case known.Serial == 0:
-		return entry.Serial == 0 && !p.book.hasApprovals()
+		return entry.Serial == 0 && !p.book.hasRules()
 	}
 	isStored := known.Serial <= entry.Serial && known.Identity == wanted.identity() && known.Rules == p.RulesText
 	return isStored && entry.HeldSince.IsZero() && !p.hasCommitsFor(paths, entry.Commit)
 }
 
-// postpone returns the verdict for a cluster that cannot be judged now.
+// postpone returns the verdict for a cluster that cannot be judged now. It still gets more workers.
 func (p *Pass) postpone(wanted Version, before past, err error) clusterVerdict {
-	waiting := result{reached: []point{before.start}, refusal: refusal{commit: p.head, err: err}}
+	start := before.start
+	if start.Cluster.Name != "" {
+		start.Cluster = addFreeGrowth(before.book.newest().parseRules(), start.Cluster, wanted.Cluster)
+	}
+
+	waiting := result{reached: []point{start}, refusal: refusal{commit: p.head, err: err}}
 	return clusterVerdict{result: waiting, book: before.book, wanted: wanted, entry: before.entry}
 }
 
@@ -252,10 +257,11 @@ func addFreeGrowth(book rules.Rules, authorized, wanted desired.Cluster) desired
 	return authorized.WithAtLeast(wanted.WorkerSizes())
 }
 
-// keepGrowth makes the workers that are added during a hold part of what is authorized. Otherwise a push could take them away again,
-// and count as no change.
+// keepGrowth lets workers be added during a hold, and makes them part of what is authorized. Otherwise a push could take them away
+// again, and count as no change.
 //
-// A maxSize that only the refused merge has raised is left out. It launches no node, and the revert of that merge must end the hold.
+// A maxSize that only the refused merge has raised waits with that merge. Say that it were applied, and an autoscaler used the room. The
+// revert of the merge would then remove workers, and could not end the hold without approvals.
 func keepGrowth(verdict clusterVerdict) result {
 	judged, newest := verdict.result, verdict.newest()
 	if newest.Cluster.Name == "" {
@@ -281,7 +287,7 @@ func keepGrowth(verdict clusterVerdict) result {
 func (p *Pass) store(ctx context.Context, before past, verdict clusterVerdict) (serial int64, _ error) {
 	settled := verdict.settled
 	isKnown := settled.Cluster.ConfigBase != "" && !verdict.entry.MayExist
-	isNeeded := before.stored.Serial != 0 || before.entry.Serial != 0 || verdict.book.hasApprovals()
+	isNeeded := before.stored.Serial != 0 || before.entry.Serial != 0 || verdict.book.hasRules()
 	if !isKnown || !isNeeded || p.check.cfg.Service.OnlyMonitors() {
 		return before.stored.Serial, nil
 	}

@@ -22,6 +22,9 @@ type Local struct {
 	Commit string
 	// Exists is set if AWS has the cluster, and ChangesExisting if the manifests would change it.
 	Exists, ChangesExisting bool
+	// OthersRules is the text of the rules that were last stored with another cluster of the clone, or "". It stands in for the rules
+	// of a cluster that has no past.
+	OthersRules string
 }
 
 // A LocalVerdict says whether a command may apply its manifests.
@@ -30,8 +33,10 @@ type LocalVerdict struct {
 	Missing, ID string
 	// Rules is the text of the stored rules, and File the cluster's place in them, for manifests that have none of their own.
 	Rules, File string
-	// HasPast is false if nothing was authorized before, so that the manifests were judged by their own rules.
+	// HasPast is false if nothing was authorized before.
 	HasPast bool
+	// ReplacesRulesOf is the commit of the stored rules, if the manifests come with others.
+	ReplacesRulesOf string
 	// Next is what to [Save] when they are applied, or nil if the state store needs no change.
 	Next *Stored
 }
@@ -52,7 +57,10 @@ func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Loc
 		verdict.Rules, verdict.File = stored.Rules, stored.File
 	}
 	if !hasPast {
-		start, book = point{isUnknown: local.Exists}, wantedRules
+		start, book = point{isUnknown: local.Exists}, Version{Rules: cmp.Or(local.OthersRules, wantedRules.Rules)}
+	}
+	if hasPast && len(ListEdits(book, wantedRules)) > 0 {
+		verdict.ReplacesRulesOf = stored.RulesCommit
 	}
 	verdict.ID = releaseID(wanted, wantedRules, stored.Serial)
 
@@ -67,7 +75,7 @@ func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Loc
 
 	verdict.Next = &next
 	if isAdopted := !hasPast && local.Exists && !local.ChangesExisting; isAdopted {
-		return verdict, nil
+		start = point{Version: wanted}
 	}
 
 	needs, mayNeed, err := listClusterNeeds(book.parseRules(), start, wanted, func() (Assessment, error) {

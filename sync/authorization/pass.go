@@ -220,7 +220,7 @@ func (p *Pass) describeHold(verdict clusterVerdict) (Hold, bool) {
 		hold.confirmIn = wanted
 	}
 	if authorized.Cluster.Name != "" {
-		hold.Cluster = addFreeGrowth(book, authorized.Cluster, wanted).WithPauseOf(wanted)
+		hold.Cluster = authorized.Cluster.WithPauseOf(wanted)
 	}
 
 	if why.err == nil {

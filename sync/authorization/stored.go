@@ -16,7 +16,7 @@ import (
 const StoredFile = "baseline.json"
 
 // Stored is what is authorized for one cluster: its manifests, their place and their rules. It has the text of each, because a force
-// push can drop any commit. A cluster gets one when its rules first ask for approvals.
+// push can drop any commit. A service stores one for each cluster that has rules, and a command once they ask for approvals.
 type Stored struct {
 	// Serial grows with each write, and is never zero. It follows the clock, so it also grows across a loss of the document.
 	Serial int64 `json:"serial"`

@@ -36,6 +36,11 @@ func (r result) hasApprovals() bool {
 	return slices.ContainsFunc(r.reached, func(at point) bool { return at.parseRules().HasApprovals() })
 }
 
+// hasRules reports whether a result has reached any quorate.yaml.
+func (r result) hasRules() bool {
+	return slices.ContainsFunc(r.reached, func(at point) bool { return at.Rules != "" })
+}
+
 // A refusal is why a commit is not authorized: it lacks approvals, or err keeps that from being known.
 type refusal struct {
 	commit  string

@@ -133,7 +133,8 @@ func TestTheRevertOfAnUnapprovedRebaseEndsItsHold(t *testing.T) {
 		f.edit(manifestPath(prodName), "maxSize: 6", "maxSize: 9")
 		f.turn(sshAccess, 1)
 	}), rebase)
-	f.wantHeld("after the merge", prodName)
+	hold := f.wantHeld("after the merge", prodName)[prodName]
+	wantContains(t, "manifests", strings.Join(hold.Cluster.Documents(), "\n"), `"maxSize":6`)
 
 	f.git("revert", "--no-commit", "HEAD~2..HEAD")
 	f.commit()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-git/go-git/v5"
@@ -210,4 +211,24 @@ func IsInLocalHistory(dir, head, commit string) bool {
 		}
 	}
 	return false
+}
+
+// IsCommitted reports whether a commit has this text in a file, in the clone that contains dir. The text of a missing file is empty.
+// Line ends do not count, because git may convert them in a working copy.
+func IsCommitted(dir, commit, path, text string) bool {
+	archive, err := OpenArchive(dir)
+	if err != nil {
+		return false
+	}
+	found, err := object.GetCommit(archive.store, plumbing.NewHash(commit))
+	if err != nil {
+		return false
+	}
+
+	file, err := found.File(path)
+	if err != nil {
+		return text == "" && errors.Is(err, object.ErrFileNotFound)
+	}
+	committed, err := file.Contents()
+	return err == nil && strings.ReplaceAll(committed, "\r", "") == strings.ReplaceAll(text, "\r", "")
 }
