@@ -183,7 +183,15 @@ func (w *walk) areFree(ctx context.Context, start point) bool {
 // judgeNext decides whether the version after a merge is authorized. later are the merges that follow.
 func (w *walk) judgeNext(ctx context.Context, m merge, later []merge) (passedMerge, refusal) {
 	newest := w.newest()
+
+	// A pull request that changes the version counts at its own merge. Say that its comment has shown the same difference as an earlier
+	// push has made. That push would use the approval up, and the pull request itself would be held.
 	used := w.listUsed()
+	for _, other := range later {
+		if other.pull != 0 && other.pull != m.pull {
+			used = append(used, other.pull)
+		}
+	}
 
 	// Say that Ann's approved upgrade is merged just after Eve's push. Once that push is reverted, all that is left is the upgrade, and
 	// it must not need its approvals again.

@@ -141,6 +141,22 @@ func TestTheRevertOfAnUnapprovedRebaseEndsItsHold(t *testing.T) {
 	f.wantHeld("after its revert")
 }
 
+func TestAnEarlierPushDoesNotUseUpTheApprovalOfAMerge(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.turn(sshAccess, 1)
+	f.merge(f.openApproved(func() { f.turn(machineType, 1) }), squash)
+	f.wantHeld("after the push", prodName)
+
+	// The service reviews before it has polled, so the comment shows only SSH.
+	f.turn(sshAccess, 0)
+	f.turn(sshAccess, 1)
+	f.merge(f.openApproved(func() { f.turn(machineType, 0) }), squash)
+	f.wantHeld("after the second push", prodName)
+
+	f.turn(sshAccess, 0)
+	f.wantHeld("after its revert")
+}
+
 func TestAnOpenPullRequestApprovesNoPush(t *testing.T) {
 	f := newForge(t, host.Gitea, prodName)
 	f.turn(machineType, 1)
