@@ -38,6 +38,16 @@ func (c Cluster) WorkerSizes() map[string]Size {
 	return sizes
 }
 
+// IsAnyLowered reports whether a group has a lower minSize or maxSize in the second of two results of [Cluster.WorkerSizes].
+func IsAnyLowered(before, after map[string]Size) bool {
+	for group, size := range before {
+		if after[group].Min < size.Min || after[group].Max < size.Max {
+			return true
+		}
+	}
+	return false
+}
+
 // WithAtLeast returns the cluster with each minSize and maxSize of its workers raised to that in sizes.
 func (c Cluster) WithAtLeast(sizes map[string]Size) Cluster {
 	m := c.manifest

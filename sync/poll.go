@@ -254,6 +254,7 @@ func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unm
 				Path:          managed.want.File,
 				Digest:        managed.want.SpecDigest,
 				UnsizedDigest: managed.want.UnsizedDigest,
+				Sizes:         managed.want.WorkerSizes(),
 				ImageUses:     managed.want.ImageUses(),
 			})
 		}

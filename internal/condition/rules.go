@@ -98,7 +98,7 @@ var (
 	OtherUnobserved = CodeWaitingForOtherClusters.define("OtherUnobserved", message{
 		actor:       Service,
 		text:        "{cluster} must be reconciled once first, because it may be changing or unhealthy",
-		explanation: "The service has no record of that cluster, because the cluster is new or the record was lost.",
+		explanation: "A change does not begin on an old or missing record of another cluster's health. That cluster is reconciled next.",
 	})
 
 	OtherPaused = CodeWaitingForOtherClusters.define("OtherPaused", message{

@@ -3,6 +3,7 @@ package promotion
 import (
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -27,6 +28,9 @@ type company struct {
 	t         *testing.T
 	stateFile string
 	digests   map[string]string
+	// reported has the last outcome of each cluster, and sizes the size of its workers.
+	reported map[string]Outcome
+	sizes    map[string]int
 }
 
 func (c *company) publishHead() {
@@ -41,13 +45,23 @@ func (c *company) publishHead() {
 	var clusters []Cluster
 	for name, digest := range c.digests {
 		unsized := strings.ReplaceAll(digest, scaled, "")
-		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest, UnsizedDigest: unsized, ImageUses: []desired.ImageUse{ubuntu}})
+		clusters = append(clusters, Cluster{
+			Name: name, Path: name, Digest: digest, UnsizedDigest: unsized, ImageUses: []desired.ImageUse{ubuntu},
+			Sizes: map[string]desired.Size{"nodes": {Min: 3 + c.sizes[name], Max: 9}},
+		})
 	}
 	c.SetHead(gitrepo.Commit{}, book, clusters)
 }
 
+// ask also reconciles the clusters whose health the answer needs.
 func (c *company) ask(name string, slot rules.Slot) condition.Condition {
-	return c.Decide(Request{Cluster: name, Digest: c.digests[name], NeededSlot: slot}).Reason
+	request := Request{Cluster: name, Digest: c.digests[name], NeededSlot: slot}
+	verdict := c.Decide(request)
+	for _, other := range c.looks.takeDue() {
+		reports(other, c.reported[other])(c)
+		verdict = c.Decide(request)
+	}
+	return verdict.Reason
 }
 
 func (c *company) begin(name string, slot rules.Slot) {
@@ -78,8 +92,11 @@ func commit(name string) event {
 // scaled is what a commit that only scales workers adds to a digest.
 const scaled = "*"
 
-func scales(name string) event {
+func scales(name string) event { return resizes(name, 1) }
+
+func resizes(name string, by int) event {
 	return func(c *company) {
+		c.sizes[name] += by
 		c.digests[name] += scaled
 		c.publishHead()
 	}
@@ -110,7 +127,15 @@ func reports(name string, outcome Outcome) event {
 	return func(c *company) {
 		outcome.Cluster = name
 		outcome.Digest = c.digests[name]
+		c.reported[name] = outcome
 		c.Record(outcome)
+	}
+}
+
+// failsUnseen makes the next reconcile find a cluster unhealthy.
+func failsUnseen(name string) event {
+	return func(c *company) {
+		c.reported[name] = Outcome{Done: true, Applied: true, UnhealthyReason: "an alarm fires"}
 	}
 }
 
@@ -140,7 +165,7 @@ func finishesNode(name string) event {
 
 // playEvents returns a company that was at rest, after the events.
 func playEvents(t *testing.T, events []event) *company {
-	c := &company{t: t, digests: map[string]string{staging: "1", prod: "1", peer: "1"}}
+	c := &company{t: t, digests: map[string]string{staging: "1", prod: "1", peer: "1"}, reported: map[string]Outcome{}, sizes: map[string]int{}}
 	loseRecord(c)
 	for cluster := range c.digests {
 		rests(cluster)(c)
@@ -184,6 +209,26 @@ func TestWhichClusterGoesNext(t *testing.T) {
 		"scaling the workers keeps the admission": {
 			events: []event{prodBegins, commit(staging), scales(prod), works(prod)},
 			asks:   prod,
+		},
+		"a scale-down does not inherit it": {
+			events:   []event{prodBegins, commit(staging), resizes(prod, -1), works(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"staging that has failed unseen stops prod": {
+			events:   []event{failsUnseen(staging), commit(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierUnhealthy,
+		},
+		"a peer that has failed while the service was down stops prod": {
+			events:   []event{failsUnseen(peer), commit(prod), restart},
+			asks:     prod,
+			wantWait: condition.NeighbourUnhealthy,
+		},
+		"a commit for a frozen rollout does not free its slot": {
+			events:   []event{prodBegins, commit(prod), reports(prod, Outcome{IsRolling: true, Blocker: "frozen"}), commit(peer)},
+			asks:     peer,
+			wantWait: condition.ClusterInterrupted,
 		},
 		"scaling the workers admits no other content": {
 			events:   []event{prodBegins, commit(staging), commit(prod), scales(prod)},
@@ -393,4 +438,27 @@ func TestARevertWaitsOnlyForClustersAtWork(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestASoakEndsWithAReconcileOfTheEarlierCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := playEvents(t, []event{commit(staging), commit(prod), rolls(staging), rests(staging)})
+		time.Sleep(59*time.Minute - time.Second)
+		rests(staging)(c)
+		time.Sleep(2 * time.Second)
+
+		request := Request{Cluster: prod, Digest: c.digests[prod], NeededSlot: rules.OrdinarySlot}
+		if why := c.Decide(request).Reason; !why.Is(condition.OtherUnobserved) {
+			t.Fatalf("prod waits for %q, want a reconcile of staging", why)
+		}
+		if due := c.Record(Outcome{Cluster: prod, Digest: c.digests[prod]}); !slices.Equal(due, []string{staging}) {
+			t.Fatalf("after prod, %v are reconciled, want staging", due)
+		}
+		if due := c.Record(c.reported[staging]); !slices.Equal(due, []string{prod}) {
+			t.Fatalf("after staging, %v are reconciled, want prod", due)
+		}
+		if why := c.Decide(request).Reason; why.IsSet() {
+			t.Errorf("prod still waits: %s", why)
+		}
+	})
 }

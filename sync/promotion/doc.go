@@ -14,9 +14,9 @@
 // before the merge.
 //
 // An admission ends with another change for its cluster, and does not count if an earlier environment has failed since. A slot
-// ends when the cluster has finished its current node, and either waits for another cluster, or has no admitted change and is not
-// paused. Both end when the rollout is validated. A cluster without a record may be at work or unhealthy, so the others wait for
-// its next reconcile.
+// ends when the cluster has finished its current node, and either waits for another cluster, or has neither an admitted change, an
+// unfinished rollout nor a pause. Both end when the rollout is validated. A cluster without a record may be at work or unhealthy, so the others wait for
+// its next reconcile. A change also begins only just after a reconcile of each earlier cluster (looks.go).
 //
 // Admissions go by UnsizedDigest, which leaves out the sizes of worker groups. Soaks, overrides and limits go by SpecDigest,
 // which leaves out quorate.dev/paused and quorate.dev/confirm. Digest says whether anything was edited.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -28,6 +29,8 @@ type progress struct {
 	// the rules let them begin, or zero if the record of that was lost.
 	Busy       string    `json:"applyingDigest,omitempty"`
 	AdmittedAt time.Time `json:"admittedAt,omitzero"`
+	// Sizes are those of the workers when the rules last let the change proceed.
+	Sizes map[string]desired.Size `json:"sizes,omitempty"`
 	// Slot is the one that the cluster holds.
 	Slot rules.Slot `json:"slot,omitempty"`
 
@@ -45,6 +48,12 @@ type progress struct {
 	LaunchesOf string         `json:"launchesOf,omitempty"`
 }
 
+// isBusyWith reports whether the change in progress is that of the cluster's manifests, apart from added workers. A scale-down must
+// not pass a closed window or a soak only because a rollout has.
+func (p progress) isBusyWith(cluster Cluster) bool {
+	return p.Busy == cluster.UnsizedDigest && !desired.IsAnyLowered(p.Sizes, cluster.Sizes)
+}
+
 // describe returns the state of the cluster with regard to its manifests at the head.
 func (p progress) describe(cluster Cluster) rules.ClusterState {
 	isReadable := cluster.Digest != ""
@@ -52,7 +61,7 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		Cluster:         cluster.Name,
 		Path:            cluster.Path,
 		UpToDate:        isReadable && p.Digest == cluster.Digest,
-		Begun:           isReadable && p.Busy == cluster.UnsizedDigest,
+		Begun:           isReadable && p.isBusyWith(cluster),
 		AdmittedAt:      p.AdmittedAt,
 		Slot:            p.Slot,
 		NeedsPerson:     p.NeedsPerson,
@@ -74,15 +83,16 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 func (p progress) withAdmission(cluster Cluster, others []rules.ClusterState, now time.Time) progress {
 	// The time is renewed only where it matters, so that the record is not saved in every reconcile.
 	hasFailedSince := func(other rules.ClusterState) bool { return other.FailedAt.After(p.AdmittedAt) }
-	if p.Busy != cluster.UnsizedDigest || p.AdmittedAt.IsZero() || slices.ContainsFunc(others, hasFailedSince) {
+	if !p.isBusyWith(cluster) || p.AdmittedAt.IsZero() || slices.ContainsFunc(others, hasFailedSince) {
 		p.AdmittedAt = now
 	}
 
 	// Whatever was stuck, other manifests may be its fix. Failed stays until their first reconcile has shown that.
-	if p.Busy != cluster.UnsizedDigest {
+	if !p.isBusyWith(cluster) {
 		p.Busy = cluster.UnsizedDigest
 		p.NeedsPerson = false
 	}
+	p.Sizes = cluster.Sizes
 
 	// A revert must not find the old manifests applied and soaked.
 	if p.Digest != cluster.Digest {
@@ -103,6 +113,8 @@ type Outcome struct {
 
 	// AtWork is true if the reconcile has applied a plan, or is finishing a node although its plan is blocked.
 	AtWork bool
+	// IsRolling is true while a rollout is unfinished, also one of earlier manifests.
+	IsRolling bool
 	// Locked is true if another process holds the cluster's lease, as after a failover. Only its health is known then.
 	Locked bool
 	// WaitsForOthers is true if the plan waits for another cluster.
@@ -128,8 +140,8 @@ type Outcome struct {
 	Launches []rules.Launch
 }
 
-// Record stores the outcome of a reconcile. It returns the blocked clusters that may be able to proceed now, which the caller
-// must reconcile again.
+// Record stores the outcome of a reconcile. It returns the clusters that the caller must reconcile again: the blocked ones that may be
+// able to proceed now, and those whose health a blocked one has asked for.
 func (p *Promotion) Record(outcome Outcome) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -157,11 +169,12 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	updated.Path = cluster.Path
 	p.setProgress(outcome.Cluster, updated)
 
-	if isRecorded && updated.isEquivalentForOthers(before) {
-		return nil
+	wasAwaited := !outcome.Locked && p.looks.record(outcome.Cluster, now)
+	if isRecorded && updated.isEquivalentForOthers(before) && !wasAwaited {
+		return p.looks.takeDue()
 	}
 	p.revision++
-	return p.unblockAllExcept(outcome.Cluster)
+	return append(p.unblockAllExcept(outcome.Cluster), p.looks.takeDue()...)
 }
 
 // isEquivalentForOthers reports whether p and q lead to the same verdicts for all other clusters.
@@ -202,17 +215,17 @@ func (p progress) withWork(cluster Cluster, outcome Outcome) progress {
 	}
 
 	// An admission belongs to one change.
-	if outcome.Done || p.Busy != cluster.UnsizedDigest {
-		p.Busy = ""
+	if outcome.Done || !p.isBusyWith(cluster) {
+		p.Busy, p.Sizes = "", nil
 		p.AdmittedAt = time.Time{}
 	}
 
 	p.Failed = p.hasFailed(outcome)
 
 	// The clusters that this one waits for may need its slot: with atOnce: 1, prod could hold the only slot and wait for staging
-	// to recover, while staging's fix waits for that slot. It is kept until no node is out of service. A paused cluster cannot
-	// ask for a new admission, so the lack of one must not hand its change to the next cluster.
-	mustYield := outcome.WaitsForOthers || (p.Busy == "" && !outcome.Paused)
+	// to recover, while staging's fix waits for that slot. It is kept until no node is out of service. The lack of an admission
+	// must not hand a half-applied change to the next cluster, and a paused cluster cannot ask for one.
+	mustYield := outcome.WaitsForOthers || (p.Busy == "" && !outcome.IsRolling && !outcome.Paused)
 	if outcome.Done || (mustYield && !outcome.AtWork) {
 		p.Slot = rules.NoSlot
 	}

@@ -37,6 +37,7 @@ type Promotion struct {
 	blocked  map[string]bool     // the clusters that the rules currently block
 	progress map[string]progress // by cluster; [Config.State] holds it
 	revision int                 // counts the outcomes that concern other clusters
+	looks    looks
 }
 
 // A Cluster is a cluster as the head of the branch describes it.
@@ -48,6 +49,8 @@ type Cluster struct {
 	Digest, ReadError string
 	// UnsizedDigest leaves out the sizes of the worker groups. An admission is for this digest, so a scale-up stops no rollout.
 	UnsizedDigest string
+	// Sizes are those that it leaves out. An admission ends if one of them is lowered.
+	Sizes map[string]desired.Size
 	// Unmanaged is true if the cluster is outside the service's folder. Such a cluster has no Digest.
 	Unmanaged bool
 	// ImageUses are the images that the manifests ask for.
@@ -56,7 +59,7 @@ type Cluster struct {
 
 // New creates a Promotion and loads the state that an earlier process saved.
 func New(cfg Config) *Promotion {
-	p := &Promotion{cfg: cfg, progress: map[string]progress{}, blocked: map[string]bool{}}
+	p := &Promotion{cfg: cfg, progress: map[string]progress{}, blocked: map[string]bool{}, looks: newLooks()}
 	state.Load(cfg.State, &p.progress)
 	return p
 }

@@ -34,6 +34,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		NeededSlot:      rules.SlotFor(planned.Plan),
 		Begun:           hasBegun(planned, cluster),
 		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.WithoutRoutes().NeedsAttention()),
+		IsRolling:       result.Report.Rollout.RolloutActive,
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,
 		Locked:          result.Status.Reconcile.Outcome == status.OutcomeLocked,
 		Paused:          result.Status.Reconcile.Paused,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
@@ -49,12 +50,15 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 		onlyAddsCapacity = proposal.Difference.OnlyAddsCapacity()
 	}
 
+	onlyScales := c.base != nil && c.base.UnsizedDigest == c.want.UnsizedDigest
+	keepsAdmission := onlyScales && !desired.IsAnyLowered(c.base.WorkerSizes(), c.want.WorkerSizes())
+
 	return startConditions{
 		isPaused:          p.Pause().IsSet(),
 		needsConfirmation: p.MissingConfirmation().IsSet(),
 		slot:              rules.SlotFor(p.Plan),
 		keepsSpec:         c.base != nil && c.base.SpecDigest == c.want.SpecDigest,
-		keepsAdmission:    c.base != nil && c.base.UnsizedDigest == c.want.UnsizedDigest,
+		keepsAdmission:    keepsAdmission,
 		annotation:        override.Line(),
 		overridden:        override.Confirmed,
 		addsCapacity:      p.Plan.AddsCapacity(),
