@@ -59,7 +59,7 @@ func (c localChange) readServiceCommit(ctx context.Context) (*state.Store, recor
 	return store, service, nil
 }
 
-// checkServiceCommit fails if the manifests may undo a commit that the operator has not seen, or are of a history that the service
+// checkServiceCommit fails if the manifests may undo a pause, or a commit that the operator has not seen, or are of a history that the service
 // does not accept, unless that is confirmed.
 func (c localChange) checkServiceCommit(ctx context.Context) error {
 	_, service, err := c.readServiceCommit(ctx)
@@ -73,6 +73,12 @@ func (c localChange) checkServiceCommit(ctx context.Context) error {
 			return nil
 		}
 		return errorWithHint("nothing was changed: "+service.Hold.Cause(), "If this is your repository, read the plan, and add --confirm "+id)
+	}
+
+	if request, isNeeded := service.RequestToPassPause(withConfirmations(c.cluster, c.confirmed)); isNeeded && !request.Confirmed {
+		message := fmt.Sprintf("nothing was changed: the cluster is paused by quorate.dev/paused in the service's commit %.10s: %s",
+			printable.Line(service.Commit), printable.Line(service.Pause))
+		return errorWithHint(message, "Merge the removal of that annotation. If Git or the service is down, and the pause is over, add --confirm "+request.ID)
 	}
 
 	inHistory := func(commit string) bool {

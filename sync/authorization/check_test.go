@@ -230,6 +230,23 @@ func TestCheckBeginsAtWhatACommandHasApplied(t *testing.T) {
 	l.wantHeld("after the command")
 }
 
+func TestCheckStoresNewRulesWithAClusterWhoseManifestsAreInvalid(t *testing.T) {
+	l := newLab(t)
+	edited := labRules + "atOnce: 2\n"
+	l.write(fileOf(one), strings.Replace(manifestOf(one), "minSize: 1", "minSize: one", 1))
+	l.push(rules.File, edited)
+	if err := Confirm(t.Context(), l.storeOf(two), l.poll()[two].id); err != nil {
+		t.Fatal(err)
+	}
+	l.wantHeld("after the confirmation")
+
+	if stored, err := Load(t.Context(), l.storeOf(one)); err != nil || stored.Rules != edited {
+		t.Errorf("the stored rules are:\n%s\nwant:\n%s\nerror: %v", stored.Rules, edited, err)
+	}
+	l.push(fileOf(one), withOpenSSH(manifestOf(one)))
+	l.wantHeld("after a repair that opens SSH", one)
+}
+
 func TestJudgeLocal(t *testing.T) {
 	applied := versionOf(t, one, manifestOf(one))
 	open := versionOf(t, one, withOpenSSH(manifestOf(one)))

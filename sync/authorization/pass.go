@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -114,9 +115,11 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[
 		}
 	}
 
+	rulesErr := p.storeRulesOfInvalid(ctx, units, verdicts)
+
 	holds := map[string]Hold{}
 	baseline := p.listMissing(verdicts)
-	mustRetry := p.book.refusal.err != nil
+	mustRetry := p.book.refusal.err != nil || rulesErr != nil
 	for name, verdict := range verdicts {
 		if hold, isHeld := p.describeHold(verdict); isHeld {
 			holds[name] = hold
@@ -194,6 +197,34 @@ func (p *Pass) judgeClusters(ctx context.Context, units map[string]manifests.Uni
 	}
 	_ = tasks.Wait() // errors are in the verdicts
 	return verdicts
+}
+
+// storeRulesOfInvalid gives the authorized rules to the clusters whose manifests are invalid at the head. Otherwise a typo in one would
+// keep a new freeze from reaching the commands that are run for it from an older clone.
+func (p *Pass) storeRulesOfInvalid(ctx context.Context, units map[string]manifests.Unit, verdicts map[string]clusterVerdict) (failed error) {
+	for name, entry := range p.record.Entries {
+		_, file, _ := strings.Cut(entry.Identity, " ")
+		_, isJudged := verdicts[name]
+		isInvalid := func(path string) bool { return len(units[path].Errors()) > 0 && containsAny([]string{path}, []string{file}) }
+		if isJudged || entry.ConfigBase == "" || !p.book.hasRules() || !slices.ContainsFunc(slices.Collect(maps.Keys(units)), isInvalid) {
+			continue
+		}
+
+		before, err := p.findPast(ctx, entry.locate(name))
+		if err == nil {
+			unchanged := result{reached: []point{before.start}, settled: before.start, waiting: []passedMerge{{approved: before.stored.Approved}}}
+			before.entry.Serial, err = p.store(ctx, before, clusterVerdict{result: unchanged, book: before.book, entry: before.entry})
+		}
+
+		switch {
+		case err != nil:
+			p.check.cfg.Log.Warn("cannot store the rules with a cluster", "cluster", name, "error", err)
+			failed = err
+		case before.entry.Serial > entry.Serial && before.book.newest().Rules == p.RulesText:
+			p.record.Entries[name] = before.entry
+		}
+	}
+	return failed
 }
 
 // describeHold returns the hold of a cluster that lacks approvals, or whose rules do.

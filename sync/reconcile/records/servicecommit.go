@@ -21,6 +21,8 @@ type ServiceCommit struct {
 	desired.Revision
 	// Hold is set if the service does not apply a later commit, because that is of another history.
 	Hold condition.Condition
+	// Pause is the value of quorate.dev/paused in the service's manifests.
+	Pause string
 
 	// later is a later commit with the same manifests, or "". After a force push, a clone has only this one.
 	later string
@@ -49,10 +51,17 @@ func ReadServiceCommit(ctx context.Context, store *state.Store) (ServiceCommit, 
 // it is behind if the service was killed.
 func newServiceCommit(stored status.Stored, settings desired.Settings) ServiceCommit {
 	service := ServiceCommit{Managed: true, Revision: settings.Service, serial: settings.Confirmations.Serial}
+	isResumed := stored.Digest == settings.Service.Digest
 	for _, why := range stored.Status.Conditions {
 		if why.Is(condition.HistoryUnrelated) {
 			service.Hold = why
 		}
+		isResumed = isResumed && !why.Is(condition.Paused)
+	}
+
+	// The settings keep the annotation until later manifests are applied.
+	if !isResumed {
+		service.Pause = settings.Paused
 	}
 
 	switch {
@@ -87,4 +96,15 @@ func (s ServiceCommit) RequestFor(local desired.Cluster, inHistory func(commit s
 	const effect = "apply manifests that lack the service's commit"
 	serial := strconv.FormatInt(s.serial, 10)
 	return local.Confirmations().Request(confirm.ApplyStale, effect, s.Commit, local.Digest, serial), true
+}
+
+// RequestToPassPause returns the confirmation that a command needs for manifests that lack the service's pause, or false. It is another
+// than that for an old clone, whose user may not know of the pause.
+func (s ServiceCommit) RequestToPassPause(local desired.Cluster) (confirm.Request, bool) {
+	if s.Pause == "" || local.Policy.Paused != "" {
+		return confirm.Request{}, false
+	}
+
+	const effect = "apply manifests that lack the service's pause"
+	return local.Confirmations().Request(confirm.ApplyStale, effect, s.Commit, local.Digest, strconv.FormatInt(s.serial, 10), s.Pause), true
 }

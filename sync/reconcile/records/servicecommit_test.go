@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -88,6 +89,32 @@ func TestAStaleConfirmationIsForOneSituation(t *testing.T) {
 	} {
 		if id == idFor("first", "old", 1) {
 			t.Errorf("the ID still matches after %s", event)
+		}
+	}
+}
+
+func TestManifestsThatLackTheServicesPauseNeedAnotherConfirmation(t *testing.T) {
+	settings := desired.Settings{Paused: "incident", Service: desired.Revision{Commit: "pause", Digest: "paused"}}
+	paused := status.Status{Conditions: []condition.Condition{condition.Of(condition.Paused, "why", "incident", "cluster", "prod")}}
+
+	for name, tt := range map[string]struct {
+		stored     status.Stored
+		localPause string
+		want       bool
+	}{
+		"the service is paused":                       {stored: status.Stored{Digest: "paused", Status: paused}, want: true},
+		"it was killed before it stored the status":   {stored: status.Stored{Digest: "old"}, want: true},
+		"it has seen the resume, and the rest waits":  {stored: status.Stored{Digest: "paused"}},
+		"the manifests stop the command by their own": {stored: status.Stored{Digest: "paused", Status: paused}, localPause: "incident"},
+	} {
+		service := newServiceCommit(tt.stored, settings)
+		local := desired.Cluster{Digest: "old", Policy: desired.Policy{Paused: tt.localPause}}
+		request, got := service.RequestToPassPause(local)
+		if got != tt.want {
+			t.Errorf("%s: needs a confirmation = %t, want %t", name, got, tt.want)
+		}
+		if stale, _ := service.RequestFor(local, func(string) bool { return false }); stale.ID == request.ID {
+			t.Errorf("%s: the ID for an old clone passes the pause", name)
 		}
 	}
 }
