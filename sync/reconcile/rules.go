@@ -43,8 +43,11 @@ func requireConfirmation(source Source, planned planning.Planned) *rules.Verdict
 	return nil
 }
 
-// sparesGrowth are the missing confirmations that do not keep workers from being added.
-var sparesGrowth = []condition.MessageID{condition.DriftConflict, condition.WorkloadsStranded, condition.CommitDropped}
+// sparesGrowth are the refusals that do not keep workers from being added: those of the rules, and some missing confirmations. The
+// others are about what a new node would get, such as another network.
+var sparesGrowth = []condition.MessageID{
+	condition.DestroysTooMuch, condition.EarlierUnmanaged, condition.DriftConflict, condition.WorkloadsStranded, condition.CommitDropped,
+}
 
 // enforceRules sets the result's verdict, and lets added capacity, a revert or a restore go ahead of a plan that is blocked. If a user
 // can override the verdict, it adds the ID for that.
@@ -97,8 +100,8 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 
 	// quorate apply makes all changes of a plan or none, and so does the first plan for a cluster.
 	isManaged := run.Source.TracksDrift() && planned.Accepted.Digest != ""
-	isUnconfirmed := verdict != nil && verdict.Reason.Is(sparesGrowth...)
-	isRefused := isManaged && (len(planned.Plan.Forbidden()) > 0 || isUnconfirmed)
+	isSpared := verdict != nil && verdict.Reason.Is(sparesGrowth...)
+	isRefused := isManaged && (len(planned.Plan.Forbidden()) > 0 || isSpared)
 	if planned.Pause().IsSet() || (!waits && !isRefused) {
 		return nil
 	}

@@ -153,6 +153,12 @@ func TestWhenWorkersGrowDespiteAnotherGroupsRefusal(t *testing.T) {
 			if grows := len(run.findGrowth(planned, nil)) > 0; grows != c.want {
 				t.Errorf("the workers grow: %t, want %t", grows, c.want)
 			}
+
+			planned.Plan = planner.Between(diff.Policy{}, workers(9), workers(2), nil)
+			destroys := condition.Of(condition.DestroysTooMuch, "destroys", 3, "resources", 9, "environment", "prod", "most", 5)
+			if grows := len(run.findGrowth(planned, &rules.Verdict{Reason: destroys})) > 0; grows != c.want {
+				t.Errorf("behind a refusal by the rules, the workers grow: %t, want %t", grows, c.want)
+			}
 		})
 	}
 }
