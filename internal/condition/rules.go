@@ -97,8 +97,8 @@ var (
 
 	OtherUnobserved = CodeWaitingForOtherClusters.define("OtherUnobserved", message{
 		actor:       Service,
-		text:        "Quorate must check {cluster} first: it has no record of that cluster, which may be changing or unhealthy",
-		explanation: "The service has no record of that cluster, because the cluster is new or the record was lost.",
+		text:        "{cluster} must be reconciled once first, because it may be changing or unhealthy",
+		explanation: "A change does not begin on an old or missing record of another cluster's health. That cluster is reconciled next.",
 	})
 
 	OtherPaused = CodeWaitingForOtherClusters.define("OtherPaused", message{

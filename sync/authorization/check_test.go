@@ -230,6 +230,23 @@ func TestCheckBeginsAtWhatACommandHasApplied(t *testing.T) {
 	l.wantHeld("after the command")
 }
 
+func TestCheckStoresNewRulesWithAClusterWhoseManifestsAreInvalid(t *testing.T) {
+	l := newLab(t)
+	edited := labRules + "atOnce: 2\n"
+	l.write(fileOf(one), strings.Replace(manifestOf(one), "minSize: 1", "minSize: one", 1))
+	l.push(rules.File, edited)
+	if err := Confirm(t.Context(), l.storeOf(two), l.poll()[two].id); err != nil {
+		t.Fatal(err)
+	}
+	l.wantHeld("after the confirmation")
+
+	if stored, err := Load(t.Context(), l.storeOf(one)); err != nil || stored.Rules != edited {
+		t.Errorf("the stored rules are:\n%s\nwant:\n%s\nerror: %v", stored.Rules, edited, err)
+	}
+	l.push(fileOf(one), withOpenSSH(manifestOf(one)))
+	l.wantHeld("after a repair that opens SSH", one)
+}
+
 func TestJudgeLocal(t *testing.T) {
 	applied := versionOf(t, one, manifestOf(one))
 	open := versionOf(t, one, withOpenSSH(manifestOf(one)))
@@ -263,6 +280,12 @@ func TestJudgeLocal(t *testing.T) {
 		"an export with other rules": {
 			stored: recorded, local: Local{Manifests: applied, Rules: &Version{Rules: labRules + "atOnce: 2\n"}, Exists: true},
 			wantMissing: "the rules", wantSaved: true,
+		},
+		"a new cluster with rules of its own": {
+			local: Local{Manifests: inDev, Rules: none, Commit: "b", OthersRules: labRules}, wantMissing: "the rules", wantSaved: true,
+		},
+		"an adoption with rules of its own": {
+			local: Local{Manifests: inDev, Rules: none, Commit: "b", Exists: true, OthersRules: labRules}, wantMissing: "the rules", wantSaved: true,
 		},
 		"no rules and no record":       {local: inClone(open, none)},
 		"a free change with no record": {local: inClone(tagged, book), wantMissing: "nothing records", wantSaved: true},

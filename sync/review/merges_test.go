@@ -133,10 +133,27 @@ func TestTheRevertOfAnUnapprovedRebaseEndsItsHold(t *testing.T) {
 		f.edit(manifestPath(prodName), "maxSize: 6", "maxSize: 9")
 		f.turn(sshAccess, 1)
 	}), rebase)
-	f.wantHeld("after the merge", prodName)
+	hold := f.wantHeld("after the merge", prodName)[prodName]
+	wantContains(t, "manifests", strings.Join(hold.Cluster.Documents(), "\n"), `"maxSize":6`)
 
 	f.git("revert", "--no-commit", "HEAD~2..HEAD")
 	f.commit()
+	f.wantHeld("after its revert")
+}
+
+func TestAnEarlierPushDoesNotUseUpTheApprovalOfAMerge(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.turn(sshAccess, 1)
+	f.merge(f.openApproved(func() { f.turn(machineType, 1) }), squash)
+	f.wantHeld("after the push", prodName)
+
+	// The service reviews before it has polled, so the comment shows only SSH.
+	f.turn(sshAccess, 0)
+	f.turn(sshAccess, 1)
+	f.merge(f.openApproved(func() { f.turn(machineType, 0) }), squash)
+	f.wantHeld("after the second push", prodName)
+
+	f.turn(sshAccess, 0)
 	f.wantHeld("after its revert")
 }
 
