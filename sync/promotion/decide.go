@@ -92,17 +92,9 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 	if verdict.Answer == rules.Wait {
 		verdict.Outlook = p.book.Rules.Forecast(question)
 	}
-
-	var outdated []string
-	if begins := verdict.Answer == rules.Proceed && !state.Begun; begins && !request.Overridden && !request.DryRun {
-		outdated = p.looks.listOutdated(p.book.Rules, question)
+	if !request.DryRun {
+		verdict = p.looks.check(p.book.Rules, question, verdict)
 	}
-	if len(outdated) > 0 {
-		verdict = rules.Verdict{Answer: rules.Wait, Overridable: true, Reason: condition.Of(condition.OtherUnobserved, "cluster", outdated[0])}
-	} else if !request.DryRun {
-		delete(p.looks.askedAt, cluster.Name)
-	}
-
 	if verdict.Answer != rules.Proceed {
 		p.blocked[cluster.Name] = true
 

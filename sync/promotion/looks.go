@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -22,35 +23,60 @@ type looks struct {
 	askedAt map[string]time.Time
 	// awaited are the clusters that one of those waits for. The value is set until its reconcile has been asked for.
 	awaited map[string]bool
+	// lastWait is what each cluster has waited for before, at the present head.
+	lastWait map[string]rules.Verdict
 }
 
 func newLooks() looks {
-	return looks{seenAt: map[string]time.Time{}, askedAt: map[string]time.Time{}, awaited: map[string]bool{}}
+	return looks{seenAt: map[string]time.Time{}, askedAt: map[string]time.Time{}, awaited: map[string]bool{}, lastWait: map[string]rules.Verdict{}}
 }
 
-// listOutdated returns the clusters that must be reconciled before a change that the rules allow may begin.
-func (l looks) listOutdated(book rules.Rules, request rules.Request) (outdated []string) {
-	if l.askedAt[request.Cluster].IsZero() {
-		l.askedAt[request.Cluster] = request.Now
+// check returns the verdict of the rules, or a wait if it would let a change begin on an old look at another cluster.
+func (l looks) check(book rules.Rules, request rules.Request, verdict rules.Verdict) rules.Verdict {
+	name := request.Cluster
+	if verdict.Answer != rules.Proceed || request.Begun || request.Overridden {
+		delete(l.askedAt, name)
+		l.lastWait[name] = verdict
+		return verdict
+	}
+	if l.askedAt[name].IsZero() {
+		l.askedAt[name] = request.Now
 	}
 
+	var outdated []string
 	own := book.EnvironmentFor(request.Path)
 	for _, other := range request.Others {
 		environment := book.EnvironmentFor(other.Path).Name
 		seenAt := l.seenAt[other.Cluster]
 
-		isRecent := !seenAt.Before(other.Healthy.Add(own.Soak)) && l.askedAt[request.Cluster].Sub(seenAt) <= maxLookAge
+		isRecent := !seenAt.Before(other.Healthy.Add(own.Soak)) && l.askedAt[name].Sub(seenAt) <= maxLookAge
 		isPeer := own.Name != "" && environment == own.Name && !other.Unreadable
 		if (slices.Contains(own.After, environment) && !isRecent) || (isPeer && seenAt.IsZero()) {
 			outdated = append(outdated, other.Cluster)
 			l.awaited[other.Cluster] = true
 		}
 	}
-	return outdated
+	if len(outdated) == 0 {
+		delete(l.askedAt, name)
+		delete(l.lastWait, name)
+		return verdict
+	}
+
+	// This wait normally takes seconds, which are not worth another commit status.
+	if wait, end := l.lastWait[name], l.askedAt[name].Add(maxLookAge); wait.Answer == rules.Wait && request.Now.Before(end) {
+		wait.Until = end
+		return wait
+	}
+	return rules.Verdict{Answer: rules.Wait, Overridable: true, Reason: condition.Of(condition.OtherUnobserved, "cluster", outdated[0])}
 }
 
 // record notes a reconcile, and reports whether a change has waited for it.
-func (l looks) record(cluster string, now time.Time) (wasAwaited bool) {
+func (l looks) record(outcome Outcome, now time.Time) (wasAwaited bool) {
+	cluster := outcome.Cluster
+	if outcome.Done {
+		delete(l.askedAt, cluster)
+	}
+
 	_, wasAwaited = l.awaited[cluster]
 	delete(l.awaited, cluster)
 	l.seenAt[cluster] = now

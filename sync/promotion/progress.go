@@ -169,7 +169,7 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	updated.Path = cluster.Path
 	p.setProgress(outcome.Cluster, updated)
 
-	wasAwaited := !outcome.Locked && p.looks.record(outcome.Cluster, now)
+	wasAwaited := !outcome.Locked && p.looks.record(outcome, now)
 	if isRecorded && updated.isEquivalentForOthers(before) && !wasAwaited {
 		return p.looks.takeDue()
 	}

@@ -116,6 +116,8 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 
 	unblocked := slices.Sorted(maps.Keys(p.blocked))
 	clear(p.blocked)
+	clear(p.looks.lastWait)
+	clear(p.looks.askedAt)
 	return unblocked
 }
 
