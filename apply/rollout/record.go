@@ -183,7 +183,8 @@ func (r *Record) syncRollout(v *view) {
 	r.recordClosedPorts(v)
 }
 
-// startNewAttempt gives a later commit, or a retry, its own time limits and canaries. The baseline stays.
+// startNewAttempt gives a later commit, or a retry, its own time limits and canaries. The baseline stays, and so do the drains
+// that a trial has counted. Otherwise each commit, even one for another group, would let another quarter of the nodes lose their pods.
 func (r *Record) startNewAttempt(v *view) {
 	r.Digest = v.plan.digest
 
@@ -194,7 +195,9 @@ func (r *Record) startNewAttempt(v *view) {
 
 	clear(r.Canaries)
 	clear(r.DrainCanaries)
-	clear(r.Trials)
+	for _, trial := range r.Trials {
+		clear(trial.FirstMoved) // the pods on nodes that are still up to date give it back
+	}
 	maps.DeleteFunc(r.Causes, func(group topology.Ref, _ Cause) bool { return !v.findGroup(group).Halted })
 }
 
