@@ -20,8 +20,10 @@ import (
 
 // An Entry is what the ledger knows of one workload. It is stored as JSON.
 type Entry struct {
-	// Baseline is how many pods worked before the rollout, if that was fewer than the workload wanted.
+	// Baseline is how many pods worked before the rollout, if that was fewer than the workload wanted. It rises as pods recover, up
+	// to Room, which is how many did not wait for a node.
 	Baseline *int `json:"baseline,omitempty"`
+	Room     int  `json:"room,omitempty"`
 	// WaveSize is the most pods that one node had, when the rollout first saw the workload with several.
 	WaveSize int `json:"waveSize,omitempty"`
 
@@ -156,7 +158,12 @@ func (l *Ledger) TakeBaseline() {
 		working := len(pods.Ready) + countStarting(pods.Failing)
 
 		if entry := l.entries[id]; hasPods && working < pods.Wanted {
-			entry.Baseline = &working
+			entry.Baseline, entry.Room = &working, pods.Wanted
+			for _, pod := range pods.Failing {
+				if pod.Node == "" {
+					entry.Room--
+				}
+			}
 			l.entries[id] = entry
 		}
 	}
@@ -207,10 +214,7 @@ func (l *Ledger) Advance(hasExtraNodes bool) (moved map[string]bool) {
 	for id, pods := range l.Workloads {
 		entry := l.entries[id]
 
-		isComplete := pods.Wanted > 0 && len(pods.Ready) >= pods.Wanted && !slices.ContainsFunc(pods.Ready, kube.Pod.IsCrashing)
-		if isComplete && !hasExtraNodes {
-			entry.Baseline = nil
-		}
+		entry = l.raiseBaseline(entry, pods, hasExtraNodes)
 		if entry.WaveSize == 0 && len(pods.Ready) > 1 {
 			entry.WaveSize = countMostPerNode(pods)
 		}
@@ -227,6 +231,32 @@ func (l *Ledger) Advance(hasExtraNodes bool) (moved map[string]bool) {
 		l.entries[id] = entry
 	}
 	return moved
+}
+
+// raiseBaseline ends the excuse of the pods that have recovered.
+//
+// Say that a member of a StatefulSet restarts just when the commit arrives, and is ready a moment later. If the drains still owed the
+// set two pods of three, they would evict a second member while the first is starting.
+func (l *Ledger) raiseBaseline(entry Entry, pods health.Workload, hasExtraNodes bool) Entry {
+	if entry.Baseline == nil {
+		return entry
+	}
+
+	// The successor of a pod in a crash loop has no restarts yet, and may be ready for a moment.
+	lasting := 0
+	for _, pod := range pods.Ready {
+		isNewSuccessor := !entry.From.IsZero() && pod.Created.After(entry.From) && l.At.Sub(pod.Created) < kube.StartupTime
+		if !pod.IsCrashing() && !isNewSuccessor {
+			lasting++
+		}
+	}
+	entry.Baseline = new(max(*entry.Baseline, min(lasting, entry.Room)))
+
+	isComplete := len(pods.Ready) >= pods.Wanted && !slices.ContainsFunc(pods.Ready, kube.Pod.IsCrashing)
+	if pods.Wanted > 0 && isComplete && (!hasExtraNodes || *entry.Baseline >= pods.Wanted) {
+		entry.Baseline, entry.Room = nil, 0
+	}
+	return entry
 }
 
 // countMoved counts the ready pods of a workload outside the nodes that are draining. A node whose drain is postponed still has

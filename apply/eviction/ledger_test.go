@@ -99,7 +99,8 @@ func TestTakeBaseline(t *testing.T) {
 	checkEntries(t, []entryCase{
 		{"complete", entry{}, observe(2, ready(2, "old", -60)), take, entry{}},
 		{"a pod is starting", entry{}, observe(2, ready(1, "old", -60), starting(1, "old", 0)), take, entry{}},
-		{"a pod fails", entry{}, observe(2, ready(1, "old", -60), failing(1, "old", -60)), take, entry{Baseline: new(1)}},
+		{"a pod fails", entry{}, observe(2, ready(1, "old", -60), failing(1, "old", -60)), take, entry{Baseline: new(1), Room: 2}},
+		{"a pod has no node", entry{}, observe(2, ready(1, "old", -60), failing(1, "", -60)), take, entry{Baseline: new(1), Room: 1}},
 		{"no pod was observed", entry{}, observe(2), take, entry{}},
 	})
 }
@@ -148,9 +149,18 @@ func TestAdvance(t *testing.T) {
 	checkEntries(t, []entryCase{
 		{"a complete workload loses its baseline", baseline, one, advance, entry{}},
 		{"but not on extra nodes", baseline, one, surging, baseline},
-		{"nor while it crashes", baseline, crashing, advance, baseline},
-		{"nor while it is short", baseline, observe(2, ready(1, "new", -1)), advance, baseline},
-		{"nor while it is scaled to zero", baseline, observe(0), advance, baseline},
+		{"unless it had room before", entry{Baseline: new(0), Room: 1}, one, surging, entry{}},
+		{
+			"a pod that has recovered is no longer excused", entry{Baseline: new(0), Room: 2},
+			observe(2, ready(1, "old", -60), failing(1, "old", -60)), surging, entry{Baseline: new(1), Room: 2},
+		},
+		{
+			"a successor must last first", entry{Baseline: new(0), Room: 1, From: minute(-5)},
+			one, surging, entry{Baseline: new(0), Room: 1, From: minute(-5)},
+		},
+		{"a workload that crashes keeps its baseline", baseline, crashing, advance, baseline},
+		{"so does one that is short", baseline, observe(2, ready(1, "new", -1)), advance, baseline},
+		{"and one that is scaled to zero", baseline, observe(0), advance, baseline},
 		{"a wave is what one node has", entry{}, spread, advance, entry{WaveSize: 2}},
 		{"it is measured once", entry{WaveSize: 1}, spread, advance, entry{WaveSize: 1}},
 		{

@@ -2,13 +2,15 @@ package rollout
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// A Baseline is the state of the cluster before the first change of a rollout. Failures that it lists are only warnings.
+// A Baseline is the state of the cluster before the first change of a rollout. Failures that it lists are only warnings, until their
+// subjects have been seen healthy.
 type Baseline struct {
 	// Instances has the IDs of the instances that existed. Templates has the digests of the launch templates that were in use.
 	Instances map[string]bool `json:"instances,omitempty"`
@@ -86,6 +88,47 @@ func (b *Baseline) recordPodFailures(cluster health.Cluster) {
 
 	for key := range working {
 		delete(b.Failing, key)
+	}
+}
+
+// endExcuses removes from Failing what is healthy now. failures are all that the cluster has.
+//
+// Say that an alarm fires for a minute just when the commit arrives. If that excused it for the whole rollout, the change could break
+// what the alarm watches, and still be a success.
+func (b *Baseline) endExcuses(cluster health.Cluster, failures []health.Failure, checks []CheckResult, now time.Time) {
+	if len(b.Failing) == 0 {
+		return
+	}
+
+	isFailing := map[string]bool{}
+	for _, failure := range failures {
+		isFailing[cmp.Or(failure.Pod.Workload, failure.Instance.ID)] = true
+	}
+
+	ready := cluster.ReadyNodes()
+	for _, instance := range ready {
+		if !isFailing[instance.ID] {
+			delete(b.Failing, instance.ID)
+		}
+	}
+
+	// A new pod in a crash loop has no restarts yet, and may be ready for a moment.
+	for _, pod := range cluster.Pods {
+		if !pod.Ready || pod.IsCrashing() || now.Sub(pod.Created) < kube.StartupTime {
+			continue
+		}
+		for _, key := range baselineKeys(pod, ready[pod.Node]) {
+			delete(b.Failing, key)
+		}
+		if !isFailing[pod.Workload] {
+			delete(b.Failing, pod.Workload)
+		}
+	}
+
+	for _, check := range checks {
+		if check.State == CheckPassing {
+			delete(b.Failing, check.id())
+		}
 	}
 }
 

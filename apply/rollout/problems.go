@@ -28,7 +28,10 @@ func compareWithBaseline(v *view, record *Record, ledger *eviction.Ledger) *comp
 		ledger.TakeBaseline()
 	}
 
-	failures := slices.DeleteFunc(health.Validate(c.cluster()), func(failure health.Failure) bool {
+	failures := health.Validate(c.cluster())
+	record.Baseline.endExcuses(c.cluster(), failures, v.checks.Results, v.in.At)
+
+	failures = slices.DeleteFunc(failures, func(failure health.Failure) bool {
 		ignored := c.isIgnored(failure.Instance.ID) || c.isIgnored(failure.Pod.Workload)
 		unschedulableByDesign := failure.Instance.ID == "" && !c.wantsWorkers()
 		return ignored || unschedulableByDesign
