@@ -59,6 +59,10 @@ func FindRebootLoss(template topology.LaunchTemplate, files []topology.BootFile)
 		return ""
 	}
 
+	if servesAPI(files[i]) { // on these nodes, nodeup signs the certificates itself
+		return "the renewal of its certificates"
+	}
+
 	var config nodeupBootSettings
 	if err := yaml.Unmarshal([]byte(files[i].Content), &config); err != nil {
 		return "whatever nodeup sets up at each boot"
@@ -71,8 +75,6 @@ func FindRebootLoss(template topology.LaunchTemplate, files []topology.BootFile)
 	}
 
 	switch {
-	case servesAPI(files[i]): // on these nodes, nodeup signs the certificates itself
-		return "the renewal of its certificates"
 	case len(config.VolumeMounts) > 0: // VolumesBuilder writes neither /etc/fstab nor a mount unit
 		return "its volumeMounts"
 	case slices.ContainsFunc(slices.Concat(config.Hooks...), nodeupHook.needsNodeup):
