@@ -83,6 +83,9 @@ type Input struct {
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 	Maintenance etcd.MaintenancePolicy
 
+	// CheckGrowthPause, if set, replaces [Config.CheckPause] for [input.Cluster.Growth].
+	CheckGrowthPause disruption.PauseCheck
+
 	// ConfirmCommit returns a wait unless the manifests are known to be the newest. Progress is called with each outcome. Both
 	// are called from several goroutines, and may be nil.
 	ConfirmCommit func(context.Context) error

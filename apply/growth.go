@@ -6,15 +6,19 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/admission"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
 
 // mayGrow reads the pause afresh. Growing is no disruption, so an unreadable state store does not stop it.
 func (e *executor) mayGrow(ctx context.Context, group topology.Ref) bool {
-	return !e.in.Admit(admission.Grow, group).IsSet() && !e.readPause(ctx).Is(condition.Paused)
+	check := e.cfg.CheckPause
+	if e.in.CheckGrowthPause != nil {
+		check = e.in.CheckGrowthPause
+	}
+	return !e.in.Admit(admission.Grow, group).IsSet() && !disruption.IsPaused(check.Allow(ctx, disruption.Start))
 }
 
 // growWorkers makes the changes that add capacity while the manifests may not proceed.

@@ -74,6 +74,9 @@ type Scope struct {
 	// HealthOnly observes only what health checks and repairs need: instances, their groups, launch templates and default routes,
 	// etcd volumes and load balancers. It needs no other field but Cluster and Region.
 	HealthOnly bool
+	// IgnoresDamagedTags lets the observation succeed without the tags that cannot be parsed. It is for finding what is safe whatever
+	// they held.
+	IgnoresDamagedTags bool
 	// Cache stores the content of launch template versions, which is immutable. It may be zero.
 	Cache durable.EncryptedCache
 }
@@ -144,7 +147,8 @@ func (o *discovery) buildState() (actual.State, error) {
 	tags := o.listTags(marks)
 	facts.NewerTag = findNewerTag(tags)
 	facts.DamagedTag = findDamagedTag(tags)
-	if reason := condition.First(facts.NewerTag, facts.DamagedTag); reason.IsSet() && !o.scope.HealthOnly {
+	isIgnored := o.scope.HealthOnly || (o.scope.IgnoresDamagedTags && !facts.NewerTag.IsSet())
+	if reason := condition.First(facts.NewerTag, facts.DamagedTag); reason.IsSet() && !isIgnored {
 		return actual.State{}, condition.Fail(reason)
 	}
 

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/records"
@@ -14,8 +15,8 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// findGrowthDespiteDamage returns the larger sizes of worker groups that the manifests ask for, while a damaged record stops their
-// plan. Like a repair, they must not wait until someone has restored that record. It returns none if anything else is wrong.
+// findGrowthDespiteDamage returns the larger sizes of worker groups that the manifests ask for, while a damaged record or tag stops
+// their plan. Like a repair, they must not wait until someone has restored that. It returns none if anything else is wrong.
 //
 // ids has what those groups depend on, such as their subnets, which an observation without a plan lacks.
 func (run reconcileRun) findGrowthDespiteDamage(ctx context.Context) (growth []diff.Change, ids topology.Bindings) {
@@ -23,19 +24,12 @@ func (run reconcileRun) findGrowthDespiteDamage(ctx context.Context) (growth []d
 		return nil, nil
 	}
 
-	open := func(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
-		store, err := run.cfg.Backend.ClusterStore(ctx, cluster)
-		if err != nil {
-			return nil, err
-		}
-		return store.WithoutDamaged(), nil
-	}
-
 	// This plan lacks what the record held, so nothing else of it is used, and it stores nothing.
 	planner := run.planner
-	planner.Store = open
+	planner.Observe = planner.Observe.WithoutDamagedTags()
+	planner.Store = run.openWithoutDamaged
 	planner.Identity = new(*planner.Identity)
-	planner.Identity.Store = open
+	planner.Identity.Store = run.openWithoutDamaged
 	planned, err := planner.Plan(ctx, run.Cluster)
 	if err != nil || !planning.HasAppliedTag(planned.State) {
 		return nil, nil
@@ -54,6 +48,29 @@ func (run reconcileRun) findGrowthDespiteDamage(ctx context.Context) (growth []d
 		return nil, nil
 	}
 	return growth, planned.State.Bindings
+}
+
+func (run reconcileRun) openWithoutDamaged(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
+	store, err := run.cfg.Backend.ClusterStore(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return store.WithoutDamaged(), nil
+}
+
+// checkKnownPause returns a wait for a pause that pause.json or its copy shows. Every other check takes a damaged pause.json for a
+// pause. That stops each disruption, and must not also keep workers from a cluster that nobody has paused.
+func (run reconcileRun) checkKnownPause(ctx context.Context) error {
+	store, err := run.openWithoutDamaged(ctx, run.Cluster)
+	if err != nil {
+		return err
+	}
+
+	pause, err := store.Pause(ctx)
+	if err != nil || pause == nil {
+		return err
+	}
+	return condition.WaitIdle(condition.Of(condition.Paused, "why", pause, "cluster", run.Cluster.Name))
 }
 
 // predatesRollout reports whether the record is older than a rollout that a group's tags show. It then counts as lost.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
@@ -37,7 +38,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 		QuorumSeen: r.etcd.LastQuorum(req.Cluster),
 		Checks:     checks,
 	})
-	if format.IsDamaged(err) {
+	if format.IsDamaged(err) || (err != nil && apply.ReasonOf(err).Is(condition.TagDamaged)) {
 		growth, ids := run.findGrowthDespiteDamage(ctx)
 		return run, Result{Err: err, growth: growth, growthIDs: ids}
 	}

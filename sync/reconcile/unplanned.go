@@ -54,6 +54,7 @@ func (r *Reconciler) prepareWithoutPlan(ctx context.Context, req Request, result
 		maps.Copy(ids, read.input.Bindings)
 		read.input.Bindings = ids
 		read.input.Growth = result.growth
+		read.input.CheckGrowthPause = read.run.checkKnownPause
 	}
 	return read.run, read.input, nil
 }

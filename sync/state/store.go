@@ -43,8 +43,8 @@ type Store struct {
 // followed by "/".
 func New(notes kopsstore.Notes, prefix string) *Store { return &Store{notes: notes, prefix: prefix} }
 
-// WithoutDamaged returns a view in which a damaged document does not exist, except a pause. It is for finding what is safe whatever
-// that document held. A write to a damaged document fails.
+// WithoutDamaged returns a view in which a damaged document does not exist. It is for finding what is safe whatever that document
+// held. A pause that was seen still holds, by its [PauseCopy]. A write to a damaged document fails.
 func (s *Store) WithoutDamaged() *Store {
 	return &Store{notes: s.notes, prefix: s.prefix, skipsDamaged: true}
 }
@@ -166,7 +166,7 @@ func readDocument[T any](ctx context.Context, s *Store, name string) (value T, v
 	}
 
 	err = format.Unmarshal(s.path(name), version.data, &value)
-	if format.IsDamaged(err) && s.skipsDamaged && name != pauseFile {
+	if format.IsDamaged(err) && s.skipsDamaged {
 		return zero, storedVersion{}, nil
 	}
 	if err != nil {

@@ -25,6 +25,14 @@ func (observe Observe) ForHealth(ctx context.Context, cluster desired.Cluster) (
 	return state, nil
 }
 
+// WithoutDamagedTags returns an observer for which a tag that cannot be parsed does not exist.
+func (observe Observe) WithoutDamagedTags() Observe {
+	return func(ctx context.Context, scope discovery.Scope) (actual.State, error) {
+		scope.IgnoresDamagedTags = true
+		return observe(ctx, scope)
+	}
+}
+
 // withRetry observes AWS. If an existing cluster seems to lack resources, it observes again, returns the more complete state, and
 // sets incomplete. A single list that is wrongly empty could otherwise remove the API servers from their load balancer, or roll
 // every instance.
