@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -87,10 +88,8 @@ func (e *executor) doWrite(ctx context.Context, a action.Action, out *Outcome) e
 		return condition.WaitIdle(condition.First(e.in.Limits.Stopped[out.Ref], wait))
 	}
 
-	if unmark, removesMarks := a.(action.Unmark); removesMarks {
-		if err := e.status.forgetMarks(ctx, unmark); err != nil {
-			return err
-		}
+	if err := e.status.forgetBefore(ctx, a); err != nil {
+		return err
 	}
 
 	// The gate is told before the change is made, because other steps run concurrently.
@@ -108,6 +107,8 @@ func (e *executor) doWrite(ctx context.Context, a action.Action, out *Outcome) e
 		e.updated.Store(a.Template.Ref, true)
 	case action.Mark:
 		e.status.rememberMark(topology.AutoScalingGroup{Name: a.Group}.Ref(), a.Key, a.Value.String())
+	case action.Protect:
+		e.status.rememberProtections(topology.AutoScalingGroup{Name: a.Group}.Ref(), groupstatus.Protections{ScaleIn: a.Instances})
 	}
 	return nil
 }

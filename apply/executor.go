@@ -86,7 +86,7 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	e.remover = node.NewRemover(node.Config{
 		Clients:    cfg.Clients,
 		Resources:  e.resources,
-		Kubernetes: cfg.Kubernetes,
+		Kubernetes: e.withCordonCopies(),
 		Reader:     reader,
 		Gate:       e.workerGate,
 		Now:        cfg.Now,

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/quorate/quorate/apply/input"
@@ -51,7 +52,7 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 	}
 
 	report.Repairs = e.prepareGroups(ctx)
-	if err := e.remover.RetryCanceledLaunches(ctx); err != nil {
+	if err := errors.Join(e.restoreCordons(ctx), e.remover.RetryCanceledLaunches(ctx)); err != nil {
 		report.Repairs = append(report.Repairs, failedRelease(err))
 	}
 

@@ -61,6 +61,40 @@ func (r *statusRecorder) forgetMarks(ctx context.Context, unmark action.Unmark) 
 	})
 }
 
+// rememberProtections adds those that have been set to the group's status.
+func (r *statusRecorder) rememberProtections(group topology.Ref, set groupstatus.Protections) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.statuses = r.statuses.WithProtections(group, r.statuses[group].Protections.With(set))
+}
+
+// forgetProtections takes those that are about to be lifted out of the group's status. It saves nothing if that lists none of them.
+func (r *statusRecorder) forgetProtections(ctx context.Context, group topology.Ref, lifted groupstatus.Protections) error {
+	var isListed bool
+	r.use(func(r *statusRecorder) {
+		listed := r.statuses[group].Protections
+		isListed = !listed.Among(lifted).IsZero()
+	})
+	if !isListed {
+		return nil
+	}
+
+	return r.update(ctx, func(r *statusRecorder) {
+		r.statuses = r.statuses.WithProtections(group, r.statuses[group].Protections.Without(lifted))
+	})
+}
+
+// forgetBefore takes out of the statuses what an action is about to remove.
+func (r *statusRecorder) forgetBefore(ctx context.Context, a action.Action) error {
+	switch a := a.(type) {
+	case action.Unmark:
+		return r.forgetMarks(ctx, a)
+	case action.Unprotect:
+		return r.forgetProtections(ctx, topology.AutoScalingGroup{Name: a.Group}.Ref(), groupstatus.Protections{ScaleIn: a.Instances})
+	}
+	return nil
+}
+
 // restoreMarks writes the marks again that kops has deleted. If it returns a repair, the plan was made without them, and must not
 // be applied.
 func (e *executor) restoreMarks(ctx context.Context) []Repair {

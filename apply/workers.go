@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
@@ -371,14 +372,40 @@ func (e *executor) cleanUpGroups(ctx context.Context, stalled bool) error {
 		_, wasProtected := e.protected.Load(ref)
 		isRolling := rollout.NeedsSurge(e.in.Cluster, ref) && !stalled && !e.in.IsSkipped(ref)
 		isRollingBack := rollout.NeedsSurge(e.in.Cluster, ref) && e.in.HaltOf(ref).IsSet()
-		raised[ref] = e.in.CountSurge(ref) > 0 && (isRolling || isRollingBack)
+
+		// A loss gives nothing up. The rollout needs its surge again as soon as someone has confirmed it, or has mended its tag.
+		status := e.in.Statuses[ref]
+		isTagDamaged := e.in.Facts.Marks[ref].Damaged[topology.TagSurge] != nil
+		surge := e.in.CountSurge(ref)
+		if isTagDamaged {
+			surge = status.SavedMarks().Surge.Remaining(group.Min, e.in.Facts.Desired[ref])
+		}
+		raised[ref] = surge > 0 && (isRolling || isRollingBack || !status.LostAt.IsZero())
 
 		errs = append(errs, e.remover.CompleteWorkerHooks(ctx, ref))
-		if !wasProtected {
+		if !wasProtected && !isTagDamaged {
 			errs = append(errs, e.execute(ctx, "rollout", rollout.ReleaseSurge(e.in.Cluster, group), &Outcome{Ref: ref}))
 		}
 	}
 
-	errs = append(errs, e.remover.DisableScaleDown(ctx, raised))
+	errs = append(errs, e.disableScaleDown(ctx, raised))
 	return errors.Join(errs...)
+}
+
+// disableScaleDown calls [node.Remover.DisableScaleDown], and keeps the statuses in step with it.
+func (e *executor) disableScaleDown(ctx context.Context, raised map[topology.Ref]bool) error {
+	for group, status := range e.in.Statuses {
+		if raised[group] {
+			continue
+		}
+		if err := e.status.forgetProtections(ctx, group, groupstatus.Protections{ScaleDown: status.Protections.ScaleDown}); err != nil {
+			return err
+		}
+	}
+
+	protected, err := e.remover.DisableScaleDown(ctx, raised)
+	for _, instance := range protected {
+		e.status.rememberProtections(instance.Group, groupstatus.Protections{ScaleDown: []string{instance.ID}})
+	}
+	return err
 }

@@ -68,6 +68,10 @@ type Cluster struct {
 	Statuses    groupstatus.ByGroup
 	Machines    map[string]groupstatus.Machine
 	Validations map[topology.Ref]Validation
+	// Unmarked are the protections that only the statuses show to be Quorate's. Their marks are to be written again.
+	Unmarked groupstatus.Protections
+	// UnmarkedCordons has the instances of which that is true for the cordon.
+	UnmarkedCordons []string
 }
 
 // WithObservation returns the input with an observation, and the health of its control plane.

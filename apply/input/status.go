@@ -52,7 +52,7 @@ func (in Cluster) WithStatuses(stored Stored) Cluster {
 			in.Statuses[ref] = left
 		}
 	}
-	return in
+	return in.withOwnCordons().withOwnProtections()
 }
 
 func (in Cluster) observeGroup(group topology.AutoScalingGroup, stored Stored) groupstatus.Observation {
@@ -69,7 +69,11 @@ func (in Cluster) observeGroup(group topology.AutoScalingGroup, stored Stored) g
 		Launches:       in.revisionOf(in.Have(), group),
 		Version:        in.LaunchedVersion(ref, in.Groups[ref].Group),
 		IsRolledBack:   in.IsRolledBack(ref),
+		Desired:        in.Facts.Desired[ref],
 		Members:        members,
+		Protected:      in.listProtected(ref),
+		Cordons:        in.listCordons(ref),
+		Shrinks:        len(in.Proposed.Plan.Change(ref).Surplus()) > 0,
 		AwaitsInstance: len(members) < in.Facts.Desired[ref] || hasGivenUpNode,
 		CannotJoin:     in.cannotJoin(group, previous.BootCanary),
 		IsUnobserved:   in.Health == nil,

@@ -182,12 +182,13 @@ func (r *Remover) Unprotect(ctx context.Context, group string, instances []strin
 
 // DisableScaleDown tells the cluster autoscaler to keep the nodes of these groups, and takes that back for all others. A surge lifts a
 // group above its minimum size, so the autoscaler could otherwise remove a node that serves, or the empty one that the next drain needs.
-func (r *Remover) DisableScaleDown(ctx context.Context, groups map[topology.Ref]bool) error {
+// It returns the instances whose nodes it has protected, even beside an error.
+func (r *Remover) DisableScaleDown(ctx context.Context, groups map[topology.Ref]bool) (protected []topology.Instance, _ error) {
 	var due []topology.Instance
 	for _, instance := range r.in.Instances {
 		node, hasNode := r.in.Kubernetes.Nodes.ByInstance[instance.ID]
 		isSet := node.ProtectedAsSurge || node.IsScaleDownDisabled()
-		isMissing := groups[instance.Group] && !isSet
+		isMissing := groups[instance.Group] && (!isSet || slices.Contains(r.in.Unmarked.ScaleDown, instance.ID))
 		isObsolete := !groups[instance.Group] && node.ProtectedAsSurge
 		if hasNode && (isMissing || isObsolete) && !r.keepCordoned.has(instance.ID) {
 			due = append(due, instance)
@@ -195,10 +196,19 @@ func (r *Remover) DisableScaleDown(ctx context.Context, groups map[topology.Ref]
 	}
 
 	// One node that fails must not keep the annotation on the others.
-	errs := make([]error, min(len(due), patchesPerRun))
-	err := forEach(due[:len(errs)], func(i int, instance topology.Instance) error {
-		errs[i] = r.cfg.Kubernetes.ProtectAsSurge(ctx, r.in.Kubernetes.Nodes.ByInstance[instance.ID], groups[instance.Group])
+	due = due[:min(len(due), patchesPerRun)]
+	errs := make([]error, len(due))
+	err := forEach(due, func(i int, instance topology.Instance) error {
+		node := r.in.Kubernetes.Nodes.ByInstance[instance.ID]
+		node.ProtectedAsSurge = !groups[instance.Group] // so that a lost mark is written again
+		errs[i] = r.cfg.Kubernetes.ProtectAsSurge(ctx, node, groups[instance.Group])
 		return nil
 	})
-	return errors.Join(err, cmp.Or(errs...))
+
+	for i, instance := range due {
+		if groups[instance.Group] && errs[i] == nil {
+			protected = append(protected, instance)
+		}
+	}
+	return protected, errors.Join(err, cmp.Or(errs...))
 }

@@ -293,7 +293,8 @@ func (b WorkerBatch) ListToTaint(in input.Cluster, remove action.RemoveWorkers) 
 func Protect(in input.Cluster, group topology.Ref) action.Decision {
 	var ids []string
 	for _, instance := range topology.ActiveInstances(group, in.Instances) {
-		if instance.Lifecycle == "InService" && !instance.Protected {
+		isComplete := instance.Protected && !slices.Contains(in.Unmarked.ScaleIn, instance.ID)
+		if instance.Lifecycle == "InService" && !isComplete {
 			ids = append(ids, instance.ID)
 		}
 	}

@@ -17,6 +17,9 @@ type Status struct {
 	Tags topology.Tags `json:"tags,omitempty"`
 	// LostAt is when the attempt was found without its record. It is zero again once a user has confirmed or reverted the attempt.
 	LostAt time.Time `json:"lostAt,omitzero"`
+	// Protections and Cordons are those that Quorate has set, and not yet lifted.
+	Protections Protections `json:"protections,omitzero"`
+	Cordons     Cordons     `json:"cordons,omitempty"`
 
 	// BootCanary is that of the template which the group launches. It is zero outside an attempt.
 	BootCanary BootCanary `json:"trial,omitzero"`
@@ -26,7 +29,8 @@ type Status struct {
 
 // IsZero reports whether there is nothing to store.
 func (s Status) IsZero() bool {
-	return len(s.Tags) == 0 && s.LostAt.IsZero() && s.BootCanary == BootCanary{} && s.Interrupted == BootCanary{}
+	hasCanary := s.BootCanary != BootCanary{} || s.Interrupted != BootCanary{}
+	return len(s.Tags)+len(s.Cordons) == 0 && s.LostAt.IsZero() && s.Protections.IsZero() && !hasCanary
 }
 
 // A Revision identifies the content of a launch template.
@@ -108,7 +112,14 @@ type Observation struct {
 	// IsRolledBack is set if Quorate's rollback has written that version.
 	IsRolledBack bool
 
+	// Desired is the desired capacity.
+	Desired int
 	Members []Member
+	// Protected has those that are protected, by whomever. Shrinks is set if the plan removes some for good.
+	Protected Protections
+	Shrinks   bool
+	// Cordons has a zero entry for a node that may have Quorate's cordon without its annotations.
+	Cordons Cordons
 	// AwaitsInstance is set if the group is short of an instance, or has given up a node for one.
 	AwaitsInstance bool
 	// CannotJoin is set while something other than its template keeps a new node from working. IsUnobserved is set if that is unknown.
@@ -125,6 +136,8 @@ type Observation struct {
 // Advance returns the status of a group after an observation. want is zero if the manifests are unknown.
 func Advance(previous Status, seen Observation, want Revision, now time.Time) Status {
 	next := previous
+	next.Protections = previous.Protections.advance(seen)
+	next.Cordons = previous.Cordons.advance(seen.Cordons)
 
 	// Without the record, nothing says what was healthy before the attempt, or what it has cost. Only the tags are left.
 	if seen.IsRecordLost {
@@ -136,8 +149,7 @@ func Advance(previous Status, seen Observation, want Revision, now time.Time) St
 		next.Tags = nil
 	}
 
-	// The group's own tag is the newest. Without the copy, it would keep its surge for good after kops has deleted that.
-	if surge := cmp.Or(seen.Marks.Other[topology.TagSurge], previous.Tags[topology.TagSurge]); surge != "" {
+	if surge := findLatestSurge(previous, seen); surge != "" {
 		next.Tags = next.Tags.With(topology.Tags{topology.TagSurge: surge})
 	}
 

@@ -1,6 +1,7 @@
 package groupstatus
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,14 +27,7 @@ type ByGroup map[topology.Ref]Status
 func (all ByGroup) WithTag(group topology.Ref, key, value string) ByGroup {
 	status := all[group]
 	status.Tags = selectPublished(status.Tags.With(topology.Tags{key: value}))
-
-	changed := ByGroup{}
-	maps.Copy(changed, all)
-	changed[group] = status
-	if status.IsZero() {
-		delete(changed, group)
-	}
-	return changed
+	return all.with(group, status)
 }
 
 // AtRest returns what is left to know of a cluster that has nothing to do: the groups that still have marks, as held ones do.
@@ -75,7 +69,7 @@ func (s Status) RestoreHalt(found Marks) Marks {
 	return found.WithHalt(ParseMarks(s.Tags).Halt)
 }
 
-// ListUnpublished returns the marks of the status that kops or an operator has deleted from a group with those that were found.
+// ListUnpublished returns the marks of the status that a group with those that were found has lost.
 func (s Status) ListUnpublished(found Marks) map[string]fmt.Stringer {
 	saved := ParseMarks(s.Tags)
 
@@ -89,13 +83,26 @@ func (s Status) ListUnpublished(found Marks) map[string]fmt.Stringer {
 	if saved.Terminated.IsSet() && !found.Terminated.IsSet() {
 		missing[topology.TagTerminated] = saved.Terminated
 	}
-	if saved.Surge.IsSet() && !found.Surge.IsSet() {
+	if saved.Surge.IsSet() && found.Surge != saved.Surge {
 		missing[topology.TagSurge] = saved.Surge
 	}
 
 	// An operator may have meant something by the edit that damaged a tag, so it stays until they delete it.
 	maps.DeleteFunc(missing, func(key string, _ fmt.Stringer) bool { return found.Damaged[key] != nil })
 	return missing
+}
+
+// findLatestSurge returns the value of [topology.TagSurge]. Without the copy in the status, a group would keep its surge for good
+// after kops has deleted that tag.
+//
+// The tag is written first, so it counts, unless only the copy explains the desired capacity. An older tag has then been put back, with
+// which the rest of the surge would pass for the group's size.
+func findLatestSurge(previous Status, seen Observation) string {
+	saved, found := previous.SavedMarks().Surge, seen.Marks.Surge
+	if found.Size == saved.Size && found.Count < saved.Count && saved.Size+saved.Count == seen.Desired {
+		return previous.Tags[topology.TagSurge]
+	}
+	return cmp.Or(seen.Marks.Other[topology.TagSurge], previous.Tags[topology.TagSurge])
 }
 
 // wasRolledWithKops reports whether a group has lost the tag of its attempt, and its nodes show that it no longer needs the saved marks.

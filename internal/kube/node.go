@@ -76,6 +76,14 @@ func (n Node) IsEmpty() bool { return !n.Draining.IsZero() && !n.DrainedAt.IsZer
 // IsScaleDownDisabled reports whether a user has told the cluster autoscaler to keep the node.
 func (n Node) IsScaleDownDisabled() bool { return n.HadBeforeDrain(ScaleDownDisabledAnnotation) }
 
+// WithProtectionAsSurge returns the node as it is if Quorate, and not a user, has told the cluster autoscaler to keep it.
+func (n Node) WithProtectionAsSurge() Node {
+	isProtection := func(part string) bool { return part == ScaleDownDisabledAnnotation }
+	n.PriorCordon = strings.Join(slices.DeleteFunc(strings.Split(n.PriorCordon, ","), isProtection), ",")
+	n.ProtectedAsSurge = true
+	return n
+}
+
 // IsCordonedByOthers reports whether the node has a cordon that is not Quorate's.
 func (n Node) IsCordonedByOthers() bool { return n.HadBeforeDrain(Unschedulable) }
 

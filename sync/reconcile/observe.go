@@ -41,7 +41,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	in.Kubernetes.Nodes.HasAccess = planner.Observer.Kubernetes != nil
 
 	// The record comes before the observation, because it says how much to observe.
-	stored, loadErr := planner.Store.LoadRollout(ctx, run.Cluster)
+	stored, loadErr := planner.Store.LoadLatestRollout(ctx, run.Cluster)
 	facts := last.withStoredDamage(stored)
 	request.EvictedFrom = facts.settings.Unrecovered.ListNamespaces(in.At)
 
@@ -53,7 +53,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	if predatesRollout(stored, in) {
 		stored = records.Rollout{}
 	}
-	writer := planner.Store.NewRolloutWriter(run.Cluster, stored, loadErr)
+	writer := planner.Store.NewRolloutWriter(run.Cluster, stored, loadErr, planner.Now)
 	in.SaveRollout = writer.SaveRecord
 	in.SaveBackstops = writer.SaveBackstops
 

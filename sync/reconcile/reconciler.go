@@ -198,6 +198,7 @@ func (run reconcileRun) operate(ctx context.Context, in apply.Input, result Resu
 	result.nodes = in.Kubernetes.Nodes
 	result.damaged = listDamagedState(in)
 	result.Report = run.runOperations(ctx, in)
+	run.copyRolloutTime(ctx, result.Report)
 	return result, facts
 }
 
@@ -241,5 +242,7 @@ func (r *Reconciler) CleanUp(ctx context.Context, req Request) error {
 	if reason := read.input.Facts.NewerTag; reason.IsSet() {
 		return condition.Fail(reason)
 	}
-	return read.run.applier.CleanUp(ctx, read.input)
+
+	forgetErr := read.run.planner.Store.ForgetScaleDown(ctx, read.run.Cluster)
+	return errors.Join(forgetErr, read.run.applier.CleanUp(ctx, read.input))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -71,6 +72,18 @@ func (run reconcileRun) copyPause(ctx context.Context, pauses state.Pauses) {
 	}
 	if err != nil {
 		run.cfg.Log.Warn("cannot save that the cluster was paused or resumed", "cluster", run.Cluster.Name, "error", err)
+	}
+}
+
+// copyRolloutTime lets later reconciles tell an older record of the rollout from the latest. The copy matters only if one is put back,
+// so its failure is only logged.
+func (run reconcileRun) copyRolloutTime(ctx context.Context, report apply.Report) {
+	if !report.Acted() || !report.Rollout.RolloutActive {
+		return
+	}
+
+	if err := run.planner.Store.CopyRolloutTime(ctx, run.Cluster); err != nil && ctx.Err() == nil {
+		run.cfg.Log.Warn("cannot store the copy of the time of the rollout's record", "cluster", run.Cluster.Name, "error", err)
 	}
 }
 

@@ -3,6 +3,7 @@ package records
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/state"
@@ -12,6 +13,8 @@ import (
 type storedSettings struct {
 	desired.Settings
 	state.PauseCopy
+	// RolloutSavedAt is a copy of [Rollout.SavedAt].
+	RolloutSavedAt time.Time `json:"rolloutSavedAt,omitzero"`
 }
 
 // CopyPause stores the copy of a pause that has begun, and removes that of one that was resumed. It makes no request if the copy
