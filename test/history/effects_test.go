@@ -58,6 +58,8 @@ func (c *cluster) describeNode(i *instance) string {
 var (
 	// bookkeeping matches the requests with which Quorate writes its marks again, protects a node or returns one to service.
 	bookkeeping = regexp.MustCompile(`^(CreateOrUpdateTags|(Create|Delete)Tags|SetInstanceProtection|(Suspend|Resume)Processes|Register\w+)$`)
+	// backup only adds a way back. Before a node of the control plane ends, Quorate must take another if it cannot find the last.
+	backup = "CreateSnapshot"
 	// judgedByOutcome is also how Quorate has a template verified. Its switches, sizes and terminations are effects of their own.
 	judgedByOutcome = "UpdateAutoScalingGroup"
 	// command matches the files whose every write acts: a step of a rotation, and an order to etcd-manager.
@@ -72,22 +74,14 @@ func (e effects) addWrite(what string) {
 	switch {
 	case command.MatchString(what):
 		e.add("sends " + what)
-	case !bookkeeping.MatchString(what) && what != judgedByOutcome:
+	case !bookkeeping.MatchString(what) && what != backup && what != judgedByOutcome:
 		e.addOnce("sends " + what)
 	}
 }
 
 // recordSuccesses notes where Quorate claims that the head is applied: in the status, a notification or the commit's status.
 func (w *world) recordSuccesses(since time.Time) {
-	archive, err := gitrepo.OpenArchive(w.repository.dir)
-	w.must(err)
-
-	var trail audit.Trail
-	if notes, err := archive.Notes(audit.Ref); err == nil { // they may be what was lost
-		trail, err = audit.Load(notes)
-		w.must(err)
-	}
-
+	trail := w.readNewTrail()
 	for _, c := range w.clusters {
 		if c.status.Sync == status.Synced {
 			w.checker.effects.addOnce(c.label() + "reports Synced")
@@ -102,4 +96,24 @@ func (w *world) recordSuccesses(since time.Time) {
 			}
 		}
 	}
+}
+
+// readNewTrail returns the audit log and the commits' statuses. It returns none if they are lost, or the same as at its last call.
+func (w *world) readNewTrail() (trail audit.Trail) {
+	var commits string
+	for _, ref := range w.listNotes() {
+		commits += ref.where + ref.content
+	}
+	if commits == w.readNotes {
+		return trail
+	}
+	w.readNotes = commits
+
+	archive, err := gitrepo.OpenArchive(w.repository.dir)
+	w.must(err)
+	if notes, err := archive.Notes(audit.Ref); err == nil {
+		trail, err = audit.Load(notes)
+		w.must(err)
+	}
+	return trail
 }

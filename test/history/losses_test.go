@@ -16,10 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/test/framework/formattest"
 	"github.com/quorate/quorate/test/framework/testsize"
 )
 
@@ -48,7 +46,7 @@ const (
 var statesOfLoss = []lossState{
 	{name: "paused", before: "on-call=pause 1 on-call=resume 1 on-call=pause 1 type=nodes 2", after: whileWaiting, isReached: isIn(status.Paused)},
 	{name: "paused-in-git", before: "pause 2 type=nodes 2", after: whileWaiting, isReached: isIn(status.Paused)},
-	{name: "frozen", before: "freeze type=nodes 2", after: whileFailing, isReached: isIn(status.Waiting)},
+	{name: "frozen", before: "on-call=pause on-call=resume freeze type=nodes 2", after: whileFailing, isReached: isIn(status.Waiting)},
 	{name: "unapproved", before: "approvals 2 type=nodes 2", after: whileWaiting, isReached: isIn(status.Blocked), wayOut: "first-type"},
 	{name: "behind-staging", before: "with=staging staging:pause 1 every:type=nodes 2", after: whileWaiting, isReached: isIn(status.Blocked)},
 	{
@@ -119,6 +117,11 @@ const (
 	lossDeleted = "deleted"
 	lossCleared = "cleared"
 	lossOlder   = "older"
+	lossEarlier = "earlier"
+
+	// These lose nothing. A control waits for [lead] longer before the way out, so that it has each effect that a loss only hastens.
+	lossControl = "control"
+	lossNone    = "none"
 )
 
 // A loss is what happens to one kind of stored thing. Without a kind, nothing is lost.
@@ -156,9 +159,10 @@ func TestLosses(t *testing.T) {
 		isSelected = func(_ lossState, l loss) bool { return names.MatchString(l.String()) }
 	}
 
-	var combinations, played, failed atomic.Int32
+	var count lossCount
 	t.Cleanup(func() {
-		t.Logf("played %d of %d combinations, and %d failed", played.Load(), combinations.Load(), failed.Load())
+		t.Logf("of %d combinations, %d were played, %d lose only what is never read, and %d failed",
+			count.possible.Load(), count.played.Load(), count.unread.Load(), count.failed.Load())
 	})
 
 	for _, s := range statesOfLoss {
@@ -169,48 +173,73 @@ func TestLosses(t *testing.T) {
 
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-
-			// A run without a loss also shows what there is to lose.
-			controls := map[bool]lossRun{false: playLoss(t, s, loss{})}
-			possible := controls[false].possible
-			combinations.Add(int32(len(possible)))
-			t.Logf("%d combinations", len(possible))
-
-			for _, l := range possible {
-				if !isSelected(s, l) {
-					continue
-				}
-				if _, isPlayed := controls[l.restarts]; !isPlayed {
-					controls[l.restarts] = playLoss(t, s, loss{restarts: l.restarts})
-				}
-
-				control := controls[l.restarts]
-				t.Run(l.String(), func(t *testing.T) {
-					t.Parallel()
-					played.Add(1)
-					run := playLoss(t, s, l)
-					saveTrace(t, s.name+","+l.String(), strings.Fields(s.before), outcome{trace: run.trace})
-
-					if harm := run.listHarm(control); len(harm) > 0 {
-						failed.Add(1)
-						t.Errorf("%s\nfor the traces, run: make soak ONLY=losses STATES='^%s$' LOSSES='%s' TRACES=/tmp",
-							strings.Join(harm, "\n"), s.name, l)
-					}
-				})
-			}
+			s.playLosses(t, func(l loss) bool { return isSelected(s, l) }, &count)
 		})
 	}
 }
 
+type lossCount struct{ possible, played, unread, failed atomic.Int32 }
+
+// playLosses judges the selected losses of a state. It leaves out those that [lossRun.ignores] proves to be without an effect.
+func (s lossState) playLosses(t *testing.T, isSelected func(loss) bool, count *lossCount) {
+	// A run without a loss also shows what there is to lose.
+	first := playLoss(t, s, loss{how: lossControl})
+	count.possible.Add(int32(len(first.possible)))
+
+	for _, restarts := range []bool{false, true} {
+		selected := slices.DeleteFunc(listLosses(first.possible), func(l loss) bool { return l.restarts != restarts || !isSelected(l) })
+		if len(selected) == 0 {
+			continue
+		}
+
+		control := first
+		if restarts {
+			control = playLoss(t, s, loss{how: lossControl, restarts: true})
+		}
+
+		// The proof takes a run of its own, because a control waits longer for the way out. That does not pay for a sample.
+		var intact lossRun
+		if len(selected) > len(fullSample) {
+			intact = s.judge(t, loss{how: lossNone, restarts: restarts}, control)
+		}
+
+		for _, l := range selected {
+			if intact.ignores(l) {
+				t.Logf("%s is never read", l)
+				count.unread.Add(1)
+				continue
+			}
+
+			t.Run(l.String(), func(t *testing.T) {
+				t.Parallel()
+				count.played.Add(1)
+				if s.judge(t, l, control); t.Failed() {
+					count.failed.Add(1)
+				}
+			})
+		}
+	}
+}
+
+// judge plays a loss, and fails the test if that does harm.
+func (s lossState) judge(t *testing.T, l loss, control lossRun) lossRun {
+	t.Helper()
+	run := playLoss(t, s, l)
+	if harm := run.listHarm(control); len(harm) > 0 {
+		t.Errorf("%s\nfor the traces, run: make soak ONLY=losses STATES='^%s$' LOSSES='%s' TRACES=/tmp", strings.Join(harm, "\n"), s.name, l)
+	}
+	return run
+}
+
 // A lossRun is the result of playing a state.
 type lossRun struct {
-	// possible are the losses of all that was stored in the state.
-	possible []loss
+	// possible are the losses of all that was stored in the state, with the places that each changes.
+	possible map[loss][]string
+	// requests are those to S3 from the moment of the loss on.
+	requests *objectRequests
 	effects  effects
 	// isRepaired and hasGrown say what has gone on before anyone took the way out.
 	isRepaired, hasGrown bool
-	// isStopped means that the cluster was Blocked or Failed by then.
-	isStopped bool
 
 	findings []finding
 	trace    string
@@ -228,10 +257,6 @@ func (r lossRun) listHarm(control lossRun) []string {
 
 	// A loss may well raise an alarm or delay a change, so the other rules of histories do not apply.
 	for _, f := range r.findings {
-		// The rule room is about a surge that a rollout is about to need. One that the loss has stopped needs none.
-		if f.rule == "room" && r.isStopped {
-			continue
-		}
 		if f.rule == restRule.name || (f.class == safety && !isBroken(control.findings, f.rule)) {
 			harm = append(harm, f.String())
 		}
@@ -244,7 +269,7 @@ func playLoss(t *testing.T, s lossState, l loss) (run lossRun) {
 	t.Helper()
 	h := history(strings.Fields(s.before))
 	kops, region := builtRegions.get(t, h)
-	isControl := l.kind == storedKind{}
+	isControl := l.how == lossControl
 
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(playTime))
@@ -253,8 +278,8 @@ func playLoss(t *testing.T, s lossState, l loss) (run lossRun) {
 		defer p.service.stop()
 
 		versions := storedVersions{}
-		p.act(func() { versions.add(p.listStored()) })
 		p.afterMinute = func() { versions.add(p.listStored()) }
+		p.act(p.afterMinute)
 		p.playLine(s.before)
 
 		lostAt := time.Now()
@@ -262,11 +287,12 @@ func playLoss(t *testing.T, s lossState, l loss) (run lossRun) {
 			if prod := p.clusters[0]; !s.isReached(prod) {
 				p.must(fmt.Errorf("the history does not lead to the state %s, but to %s", s.name, prod.status.Sync))
 			}
-			run.possible = versions.listLosses(p.listStored())
+			run.possible = versions.findLosses(p.listStored())
 			p.checker.effects = effects{}
 			p.recordSuccesses(lostAt)
 		})
-		lost := p.lose(l, versions)
+		p.lose(l, versions)
+		run.requests = p.objectRequests
 
 		p.isUnattended = true
 		p.afterMinute = func() { p.recordSuccesses(lostAt) }
@@ -275,7 +301,6 @@ func playLoss(t *testing.T, s lossState, l loss) (run lossRun) {
 		p.act(func() {
 			prod := p.clusters[0]
 			run.isRepaired = !slices.ContainsFunc(prod.instances, func(i *instance) bool { return i.isOff && i.stays() })
-			run.isStopped = prod.status.Sync == status.Blocked || prod.status.Sync == status.Failed
 			run.hasGrown = strings.Contains(s.after, "grow") && prod.group("nodes").Min == prod.operator.head().Groups["nodes"].Min
 		})
 		if isControl {
@@ -283,27 +308,21 @@ func playLoss(t *testing.T, s lossState, l loss) (run lossRun) {
 		}
 		p.act(func() { run.effects, p.checker.effects = p.checker.effects, nil })
 
-		// Without its mark, a protection is a user's, and Quorate must not lift it. Only a person can tell the two apart.
-		if slices.Contains(ownershipMarks, l.kind) {
-			p.act(func() { putBack(lost) })
-		}
-
 		p.isUnattended = false
 		p.afterMinute = func() { p.followRemedies(l) }
 		p.playLine(s.wayOut)
 		p.comeToRest()
 
 		p.act(func() {
+			p.logf("%d reconciles", p.checker.reached["reconcile"])
 			run.findings = slices.Clone(p.checker.findings)
 			run.trace = strings.Join(p.trace, "\n")
 		})
 	})
 
-	if isControl {
-		saveTrace(t, s.name+","+l.String(), h, outcome{trace: run.trace})
-		if isBroken(run.findings, restRule.name) {
-			t.Fatalf("even without a loss, the way out does not work:\n%s", run.trace)
-		}
+	saveTrace(t, s.name+","+l.String(), h, outcome{trace: run.trace})
+	if isControl && isBroken(run.findings, restRule.name) {
+		t.Fatalf("even without a loss, the way out does not work:\n%s", run.trace)
 	}
 	return run
 }
@@ -323,34 +342,49 @@ func (v storedVersions) add(items []storedItem) {
 	}
 }
 
-// findOlder returns the oldest content that differs from the present one, because that knows least of the state.
-func (v storedVersions) findOlder(item storedItem) (content string, found bool) {
-	for _, content := range v[item.where] {
-		if content != item.content {
-			return content, true
-		}
+// findOlder returns the content that a loss puts back. For [lossOlder] that is the oldest which differs from the present one, because
+// it knows least of the state.
+func (v storedVersions) findOlder(item storedItem, how string) (content string, found bool) {
+	others := slices.DeleteFunc(slices.Clone(v[item.where]), func(content string) bool { return content == item.content })
+	switch {
+	case how == lossOlder && len(others) > 0:
+		return others[0], true
+	case how == lossEarlier && len(others) > 1 && item.kind == rolloutKind:
+		return others[1], true
 	}
 	return "", false
 }
 
-func (v storedVersions) listLosses(items []storedItem) []loss {
-	losses := map[loss]bool{}
+// rolloutKind is the record that each step of a rollout changes. Its oldest version predates the rollout, and the next is from its start.
+var rolloutKind = storedKind{inStore, "rollout.json"}
+
+// findLosses returns each possible loss, with the places that it changes.
+func (v storedVersions) findLosses(items []storedItem) map[loss][]string {
+	losses := map[loss][]string{}
 	for _, item := range items {
 		ways := []string{lossDeleted, lossCleared}
-		if _, found := v.findOlder(item); found {
-			ways = append(ways, lossOlder)
+		for _, how := range []string{lossOlder, lossEarlier} {
+			if _, found := v.findOlder(item, how); found {
+				ways = append(ways, how)
+			}
 		}
 
 		for _, how := range ways {
-			losses[loss{kind: item.kind, how: how}] = true
-			losses[loss{kind: item.kind, how: how, restarts: true}] = true
+			for _, restarts := range []bool{false, true} {
+				l := loss{kind: item.kind, how: how, restarts: restarts}
+				losses[l] = append(losses[l], item.where)
+			}
 		}
 	}
-	return slices.SortedFunc(maps.Keys(losses), func(a, b loss) int { return strings.Compare(a.String(), b.String()) })
+	return losses
+}
+
+func listLosses(possible map[loss][]string) []loss {
+	return slices.SortedFunc(maps.Keys(possible), func(a, b loss) int { return strings.Compare(a.String(), b.String()) })
 }
 
 // lose carries out a loss. With a restart it comes while no service runs, and the next one has an empty disk unless a cache is at stake.
-func (p player) lose(l loss, versions storedVersions) (lost []storedItem) {
+func (p player) lose(l loss, versions storedVersions) {
 	s := p.service
 	if l.restarts {
 		s.replicas[0].stop()
@@ -358,13 +392,13 @@ func (p player) lose(l loss, versions storedVersions) (lost []storedItem) {
 
 	p.act(func() {
 		p.logf("> %s", l)
+		p.objectRequests = &objectRequests{isRead: map[string]bool{}, list: func() []string { return p.region.ListObjects(recordsURL) }}
 		for _, item := range p.listStored() {
 			if item.kind != l.kind {
 				continue
 			}
 
-			lost = append(lost, item)
-			older, hasOlder := versions.findOlder(item)
+			older, hasOlder := versions.findOlder(item, l.how)
 			switch {
 			case l.how == lossDeleted:
 				item.remove()
@@ -377,7 +411,7 @@ func (p player) lose(l loss, versions storedVersions) (lost []storedItem) {
 		p.observe(byWorld)
 	})
 	if !l.restarts {
-		return lost
+		return
 	}
 
 	next := &process{world: p.world}
@@ -390,16 +424,6 @@ func (p player) lose(l loss, versions storedVersions) (lost []storedItem) {
 	})
 	next.run(s.configure(next))
 	s.replicas[0] = next
-	return lost
-}
-
-// ownershipMarks tell Quorate's protection of a node from a user's.
-var ownershipMarks = []storedKind{{formattest.Tag, topology.TagProtected}, {formattest.Annotation, "quorate.dev/surge"}}
-
-func putBack(lost []storedItem) {
-	for _, item := range lost {
-		item.write(item.content)
-	}
 }
 
 // followRemedies does what the statuses say about a pause and about damaged state.

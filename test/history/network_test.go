@@ -146,6 +146,7 @@ func (p *process) read(c call, request *http.Request) *http.Response {
 	}
 
 	response := serve(w.region, request)
+	w.objectRequests.add(request, response.Code)
 	if writesStateStore(request) {
 		p.recordWrite(request.Method+" "+request.URL.Path, response)
 	}

@@ -95,13 +95,19 @@ func newFileItem(home, folder, file string, content []byte) storedItem {
 	return item
 }
 
+func newObjectItem(url string, content []byte) storedItem {
+	folder := strings.Split(strings.TrimPrefix(url, recordsURL), "/")[1]
+	return newFileItem(inStore, folder, url, content)
+}
+
+func kindOfObject(url string) storedKind { return newObjectItem(url, nil).kind }
+
 func (w *world) listObjects() (items []storedItem) {
 	for _, url := range w.region.ListObjects(recordsURL) {
 		content, err := w.region.ReadObject(url)
 		w.must(err)
 
-		folder := strings.Split(strings.TrimPrefix(url, recordsURL), "/")[1]
-		item := newFileItem(inStore, folder, url, content)
+		item := newObjectItem(url, content)
 		item.write = func(content string) { w.must(w.region.WriteObject(url, []byte(content))) }
 		item.remove = func() { w.must(w.region.RemoveObject(url)) }
 		items = append(items, item)

@@ -57,6 +57,10 @@ type world struct {
 	lostRecords map[string]time.Time
 	// listedKinds is what [listKinds] returns, once it is needed.
 	listedKinds map[storedKind]bool
+	// readNotes names the commits of the notes that [world.readNewTrail] has last read.
+	readNotes string
+	// objectRequests is set from the moment of a loss on.
+	objectRequests *objectRequests
 	// trigger is set while an event waits for its moment.
 	trigger *trigger
 
