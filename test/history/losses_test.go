@@ -146,6 +146,11 @@ var (
 		"paused/store:pause.json,older,running",
 		"halted/tag:halted,deleted,running",
 		"workload-trial/store:rollout.json,older,running",
+		"workload-trial/annotation:draining-since,deleted,running",
+		"boot-trial/tag:protected,deleted,running",
+		"boot-trial/annotation:surge,deleted,running",
+		"frozen/store:pause.json,cleared,running",
+		"halted/tag:halted,cleared,running",
 		"unapproved/store:settings.json,cleared,running",
 	})
 )
@@ -178,6 +183,8 @@ func TestLosses(t *testing.T) {
 	}
 }
 
+const fewLosses = 7
+
 type lossCount struct{ possible, played, unread, failed atomic.Int32 }
 
 // playLosses judges the selected losses of a state. It leaves out those that [lossRun.ignores] proves to be without an effect.
@@ -197,9 +204,9 @@ func (s lossState) playLosses(t *testing.T, isSelected func(loss) bool, count *l
 			control = playLoss(t, s, loss{how: lossControl, restarts: true})
 		}
 
-		// The proof takes a run of its own, because a control waits longer for the way out. That does not pay for a sample.
+		// The proof takes a run of its own, because a control waits longer for the way out. That does not pay for a few losses.
 		var intact lossRun
-		if len(selected) > len(fullSample) {
+		if len(selected) > fewLosses {
 			intact = s.judge(t, loss{how: lossNone, restarts: restarts}, control)
 		}
 
@@ -434,11 +441,19 @@ func (w *world) followRemedies(l loss) {
 			pauseOrResume(c, "resume")
 		}
 
-		if !c.shows(condition.DocumentDamaged) && !c.shows(condition.TagDamaged) && !c.shows(condition.AnnotationDamaged) {
+		asksForTime := func(reason condition.Condition) bool { return reason.Is(condition.AnnotationDamaged) }
+		lacksTime := slices.ContainsFunc(slices.Concat(c.status.Conditions, c.status.Notices), asksForTime)
+		if !lacksTime && !c.shows(condition.DocumentDamaged) && !c.shows(condition.TagDamaged) {
 			continue
 		}
+
 		for _, item := range w.listStored() {
-			if item.kind == l.kind && item.content == item.empty {
+			switch {
+			case item.kind != l.kind || item.content != item.empty:
+			case lacksTime:
+				c.logf("the operator sets %s", item.where)
+				item.write(time.Now().UTC().Format(time.RFC3339))
+			default:
 				c.logf("the operator deletes %s", item.where)
 				item.remove()
 			}
