@@ -49,7 +49,7 @@ type freezeDocument struct {
 }
 
 type approvalDocument struct {
-	Risks []string `yaml:"risks" doc:"the [risks](../how-to/require-approvals.md#risks) that need this approval"`
+	Risks []string `yaml:"risks" doc:"the [risks](approvals.md#risks) that need this approval"`
 	Count int      `yaml:"count" doc:"how many reviewers other than the author"`
 	From  []string `yaml:"from" doc:"users and teams (@org/team)"`
 }
