@@ -86,12 +86,13 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	e.remover = node.NewRemover(node.Config{
 		Clients:    cfg.Clients,
 		Resources:  e.resources,
-		Kubernetes: e.withCordonCopies(),
+		Kubernetes: cfg.Kubernetes,
 		Reader:     reader,
 		Gate:       e.workerGate,
 		Now:        cfg.Now,
 		Log:        in.Log,
 		OnMark:     e.status.rememberMark,
+		OnCordon:   e.status.rememberCordon,
 	}, in.Cluster)
 
 	e.gate = &quorum.Gate{

@@ -52,7 +52,7 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 	}
 
 	report.Repairs = e.prepareGroups(ctx)
-	if err := errors.Join(e.restoreCordons(ctx), e.remover.RetryCanceledLaunches(ctx)); err != nil {
+	if err := errors.Join(e.remover.RestoreCordons(ctx), e.remover.RetryCanceledLaunches(ctx)); err != nil {
 		report.Repairs = append(report.Repairs, failedRelease(err))
 	}
 

@@ -68,6 +68,12 @@ func (r *statusRecorder) rememberProtections(group topology.Ref, set groupstatus
 	r.statuses = r.statuses.WithProtections(group, r.statuses[group].Protections.With(set))
 }
 
+// rememberCordon copies a cordon to the group's status. It saves nothing, because no node may stay out of service while the state store
+// is down.
+func (r *statusRecorder) rememberCordon(group topology.Ref, instance string, cordon groupstatus.CordonCopy) {
+	r.use(func(r *statusRecorder) { r.statuses = r.statuses.WithCordon(group, instance, cordon) })
+}
+
 // forgetProtections takes those that are about to be lifted out of the group's status. It saves nothing if that lists none of them.
 func (r *statusRecorder) forgetProtections(ctx context.Context, group topology.Ref, lifted groupstatus.Protections) error {
 	var isListed bool

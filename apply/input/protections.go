@@ -59,9 +59,9 @@ func (in Cluster) listCordons(group topology.Ref) groupstatus.Cordons {
 		switch node := nodes.ByInstance[instance.ID]; {
 		case instance.IsGone():
 		case !node.Draining.IsZero():
-			cordons[instance.ID] = groupstatus.Cordon{Since: node.Draining, Prior: node.PriorCordon}
+			cordons[instance.ID] = groupstatus.CordonCopy{Since: node.Draining, Prior: node.PriorCordon}
 		case !nodes.AreKnown(), node.IsCordonedByOthers() && node.IsScaleDownDisabled():
-			cordons[instance.ID] = groupstatus.Cordon{}
+			cordons[instance.ID] = groupstatus.CordonCopy{}
 		}
 	}
 	return cordons

@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/topology"
@@ -69,6 +70,8 @@ type Config struct {
 	// OnMark is called when a group's surge tag has been written. If kops deleted that before the next observation, the surge would
 	// pass for the group's size, and stay.
 	OnMark func(group topology.Ref, key, value string)
+	// OnCordon, if set, is called when a node has been cordoned, and with the zero value when it has been returned.
+	OnCordon func(group topology.Ref, instance string, cordon groupstatus.CordonCopy)
 }
 
 // A Remover removes the nodes of one cluster during one reconcile. Each method does as much as is possible now, and returns a
@@ -131,6 +134,9 @@ func forEach[T any](items []T, work func(i int, item T) error) error {
 
 // NewRemover returns a Remover. It makes no API call.
 func NewRemover(cfg Config, in input.Cluster) *Remover {
+	if cfg.Kubernetes != nil && cfg.OnCordon != nil {
+		cfg.Kubernetes = cordonCopier{Kubernetes: cfg.Kubernetes, cfg: cfg, instances: in.Instances}
+	}
 	return &Remover{
 		cfg:    cfg,
 		in:     in,

@@ -7,16 +7,16 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// A Cordon is the copy of the annotations that tell Quorate's cordon of a node from a user's. Without the first, the node would stay
+// A CordonCopy is the copy of the annotations that tell Quorate's cordon of a node from a user's. Without the first, the node would stay
 // cordoned for good. Without the second, Quorate would lift what a user had set.
-type Cordon struct {
+type CordonCopy struct {
 	// Since is when the drain began. Prior has the parts of a cordon that the node had before.
 	Since time.Time `json:"since"`
 	Prior string    `json:"prior,omitempty"`
 }
 
 // Cordons are keyed by instance ID.
-type Cordons map[string]Cordon
+type Cordons map[string]CordonCopy
 
 // advance returns the cordons after an observation, in which one that lacks its annotations is zero.
 func (saved Cordons) advance(seen Cordons) Cordons {
@@ -38,7 +38,7 @@ func (saved Cordons) advance(seen Cordons) Cordons {
 }
 
 // WithCordon returns a copy in which an instance of a group has a cordon, or none if that is zero.
-func (all ByGroup) WithCordon(group topology.Ref, instance string, cordon Cordon) ByGroup {
+func (all ByGroup) WithCordon(group topology.Ref, instance string, cordon CordonCopy) ByGroup {
 	status := all[group]
 	cordons := Cordons{}
 	maps.Copy(cordons, status.Cordons)
