@@ -41,6 +41,11 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	if why := p.book.InvalidReason(); why.IsSet() {
+		p.blocked[request.Cluster] = true
+		return rules.Verdict{Answer: rules.Refuse, Reason: why}
+	}
+
 	cluster, found := p.findCluster(request.Cluster)
 	if !found || cluster.Digest != request.Digest || p.head.Hash != request.Commit {
 		return rules.Verdict{
@@ -48,10 +53,6 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 			Reason: condition.Of(condition.NewerCommit),
 			Until:  time.Now(),
 		}
-	}
-	if why := p.book.InvalidReason(); why.IsSet() {
-		p.blocked[request.Cluster] = true
-		return rules.Verdict{Answer: rules.Refuse, Reason: why}
 	}
 
 	if request.NeededSlot == rules.NoSlot {

@@ -34,10 +34,11 @@ type company struct {
 }
 
 func (c *company) publishHead() {
+	checks := rules.HealthChecks{Checks: []rules.Check{{Name: "errors"}}}
 	book := Rulebook{Rules: rules.Rules{
 		Environments: []rules.Environment{
 			{Name: staging, Paths: []string{staging}},
-			{Name: prod, Paths: []string{prod, peer}, After: []string{staging}, Soak: time.Hour, MaxConcurrent: 1},
+			{Name: prod, Paths: []string{prod, peer}, After: []string{staging}, Soak: time.Hour, MaxConcurrent: 1, Health: checks},
 		},
 		MaxConcurrentQuorum: 1,
 	}}
@@ -219,6 +220,11 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			events:   []event{failsUnseen(staging), commit(prod)},
 			asks:     prod,
 			wantWait: condition.EarlierUnhealthy,
+		},
+		"a peer whose check has failed unseen stops prod": {
+			events:   []event{failsUnseen(peer), commit(prod)},
+			asks:     prod,
+			wantWait: condition.NeighbourUnhealthy,
 		},
 		"a peer that has failed while the service was down stops prod": {
 			events:   []event{failsUnseen(peer), commit(prod), restart},
@@ -445,6 +451,7 @@ func TestASoakEndsWithAReconcileOfTheEarlierCluster(t *testing.T) {
 		c := playEvents(t, []event{commit(staging), commit(prod), rolls(staging), rests(staging)})
 		time.Sleep(59*time.Minute - time.Second)
 		rests(staging)(c)
+		rests(peer)(c)
 		time.Sleep(2 * time.Second)
 
 		request := Request{Cluster: prod, Digest: c.digests[prod], NeededSlot: rules.OrdinarySlot}

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// maxLookAge is how much older than a change's first request the last reconcile of an earlier cluster may be.
+// maxLookAge is how much older than a change's first request the last reconcile of another cluster may be.
 const maxLookAge = time.Minute
 
 // looks keeps a change from beginning on what other clusters were like some time ago. It is not stored.
@@ -49,9 +49,17 @@ func (l looks) check(book rules.Rules, request rules.Request, verdict rules.Verd
 		environment := book.EnvironmentFor(other.Path).Name
 		seenAt := l.seenAt[other.Cluster]
 
-		isRecent := !seenAt.Before(other.Healthy.Add(own.Soak)) && l.askedAt[name].Sub(seenAt) <= maxLookAge
-		isPeer := own.Name != "" && environment == own.Name && !other.Unreadable
-		if (slices.Contains(own.After, environment) && !isRecent) || (isPeer && seenAt.IsZero()) {
+		isOld := l.askedAt[name].Sub(seenAt) > maxLookAge
+
+		// An environment may have a hundred peers. Their probes notice all but a failing check, and then ask for a reconcile.
+		var isOutdated bool
+		switch {
+		case slices.Contains(own.After, environment):
+			isOutdated = isOld || seenAt.Before(other.Healthy.Add(own.Soak))
+		case own.Name != "" && environment == own.Name && !other.Unreadable:
+			isOutdated = seenAt.IsZero() || (isOld && len(own.Health.Checks) > 0)
+		}
+		if isOutdated {
 			outdated = append(outdated, other.Cluster)
 			l.awaited[other.Cluster] = true
 		}

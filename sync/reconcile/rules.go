@@ -127,7 +127,10 @@ func (run reconcileRun) hold(planned planning.Planned) (*rules.Verdict, []diff.C
 	}
 
 	isManaged := planned.Accepted.Digest != "" || planning.HasAppliedTag(planned.State) // the settings may be lost
-	if planned.Pause().IsSet() || !isManaged {
+
+	// Only invalid rules refuse a request that needs no slot.
+	areRulesInvalid := run.Source.EvaluateRules(promotion.Request{Cluster: run.Cluster.Name}).Answer == rules.Refuse
+	if planned.Pause().IsSet() || !isManaged || areRulesInvalid {
 		return verdict, nil
 	}
 	return verdict, listGrowth(planned)

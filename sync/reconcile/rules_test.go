@@ -154,6 +154,10 @@ func TestWhenWorkersGrowDespiteAnotherGroupsRefusal(t *testing.T) {
 				t.Errorf("the workers grow: %t, want %t", grows, c.want)
 			}
 
+			if _, growth := run.hold(planned); run.Source.TracksDrift() && (len(growth) > 0) != c.want {
+				t.Errorf("during a hold, the workers grow: %t, want %t", !c.want, c.want)
+			}
+
 			planned.Plan = planner.Between(diff.Policy{}, workers(9), workers(2), nil)
 			destroys := condition.Of(condition.DestroysTooMuch, "destroys", 3, "resources", 9, "environment", "prod", "most", 5)
 			if grows := len(run.findGrowth(planned, &rules.Verdict{Reason: destroys})) > 0; grows != c.want {
