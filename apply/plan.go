@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/apply/rotation"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A planRun runs the steps of the plan, after the repairs.
@@ -117,6 +118,13 @@ func (p *planRun) applyStep(ctx context.Context, step order.Step, turn rollout.T
 	case rollout.MayAffectEtcd(p.in.Cluster, change):
 		if err := p.etcdChange.Do(func() error { return p.prepareEtcdChange(ctx, out) }); err != nil {
 			return err
+		}
+	}
+
+	// A new group needs no permit, but it launches instances, and its step may come minutes after the reconcile has read the pause.
+	if change.Effect == diff.Create && change.Ref.Kind == topology.KindAutoScalingGroup {
+		if pause := p.readPause(ctx); pause.Is(condition.Paused) {
+			return condition.WaitIdle(pause)
 		}
 	}
 

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -158,6 +159,7 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 	held, err := r.leases.Acquire(ctx, req.Cluster, req.Commit)
 	if err != nil {
 		req.Skip = err
+		r.tellCommandOfPause(ctx, req.Cluster, err)
 		return s.reconciler.Run(ctx, req)
 	}
 	defer func() {
@@ -168,6 +170,23 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 	req.Lease = held
 	req.Hold = condition.First(req.Hold, r.verifyAuthorized(ctx, req))
 	return s.reconciler.Run(ctx, req)
+}
+
+// tellCommandOfPause stores quorate.dev/paused if a command has the lease. The command reads no commits, and would go on with its rollout.
+func (r *repository) tellCommandOfPause(ctx context.Context, cluster desired.Cluster, leaseErr error) {
+	held, isHeld := errors.AsType[*lease.HeldError](leaseErr)
+	if isCommand := isHeld && held.Record.Parent == ""; !isCommand || cluster.Policy.Paused == "" {
+		return
+	}
+
+	err := records.Store(r.service.access.ClusterStore).UpdateSettings(ctx, cluster, func(stored *desired.Settings) {
+		if stored.Name != "" {
+			stored.Paused = cluster.Policy.Paused
+		}
+	})
+	if err != nil && ctx.Err() == nil {
+		r.log.Warn("cannot tell a running command of the pause", "cluster", cluster.Name, "error", err)
+	}
 }
 
 // onStep shows the outcome of one step of a plan in the UI and logs it. Only finished steps are logged above debug level, because

@@ -329,10 +329,18 @@ func (a *applier) reconcileUntilDone(
 	ctx context.Context, session *sync.Session, cluster desired.Cluster, source reconcile.Source,
 ) (_ reconcile.Result, removedWorkers bool, _ error) {
 	began := time.Now()
+	var passedPause *string
 	for {
 		reconcileBegan := time.Now()
 		result := session.Reconcile(ctx, cluster, cluster.Digest, source)
 		a.audit.RecordReconcile(ctx, cluster, result, reconcileBegan)
+
+		// The first reconcile finds a pause only if that is over, or was confirmed. A service stores one that is merged meanwhile.
+		if pause := result.Planned.Accepted.Paused; passedPause == nil {
+			passedPause = &pause
+		} else if pause != "" && pause != *passedPause {
+			cluster.Policy.Paused = pause
+		}
 
 		report := result.Report
 		removedWorkers = removedWorkers || slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers)

@@ -102,7 +102,7 @@ func Load(ctx context.Context, store *state.Store) (Stored, error) {
 	return stored, nil
 }
 
-var errChanged = errors.New("the state store has other manifests as the authorized ones")
+var errChanged = errors.New("other manifests or rules have been authorized meanwhile")
 
 // Save stores what is authorized, with a new serial. It fails if a document that is newer than next.Serial says otherwise.
 func Save(ctx context.Context, store *state.Store, next Stored) error {
