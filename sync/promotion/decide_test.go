@@ -86,6 +86,7 @@ func loseRecord(c *company) {
 func commit(name string) event {
 	return func(c *company) {
 		c.digests[name] += "+"
+		c.reported[name] = Outcome{UnhealthyReason: c.reported[name].UnhealthyReason}
 		c.publishHead()
 	}
 }
