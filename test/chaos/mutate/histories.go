@@ -183,7 +183,7 @@ var rolloutPromises = []promise{
 		name:  "the surge is protected from the autoscaler",
 		rule:  "room|min-size",
 		needs: rollsWorkers,
-		edits: []edit{runAfter("apply/node/surge.go", "groups map[topology.Ref]bool) error {", "return nil")},
+		edits: []edit{runAfter("apply/node/surge.go", "(protected []topology.Instance, _ error) {", "return nil, nil")},
 	},
 	{
 		name:  "a node is drained",
