@@ -120,6 +120,19 @@ func (k *cachedKops) withKeys(result rendering.Result, store map[string]string) 
 	return result, nil
 }
 
+// keyedKops is for a world with keysets. Like kops, it says that the cluster uses them, even if it is given none.
+type keyedKops struct{ *cachedKops }
+
+func (k keyedKops) Render(ctx context.Context, version string, request rendering.Request) (rendering.Result, error) {
+	result, err := k.cachedKops.Render(ctx, version, request)
+	if len(result.Secrets) == 0 && !request.Sketch {
+		for _, name := range keysetNames {
+			result.Secrets = append(result.Secrets, keysetPath(name))
+		}
+	}
+	return result, err
+}
+
 // keysIn returns the keys with which encoded user data boots.
 func (k *cachedKops) keysIn(userData string) bootKeys {
 	stored, _ := k.keys.Load(userData)

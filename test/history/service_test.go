@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/notify"
@@ -147,12 +148,19 @@ func (s *service) configure(p *process) sync.Config {
 			Etcd:       etcdClient{p},
 			Kubernetes: connect,
 			Channel:    kopsnode.FetchChannel,
-			Renderer:   s.kops,
+			Renderer:   s.renderer(),
 		}},
 		Receivers: []notify.Receiver{pager{p}},
 		Log:       slog.New(logReader{p}),
 		Listeners: sync.Listeners{OnPoll: p.recordLeadership, OnResult: p.recordResult},
 	}
+}
+
+func (s *service) renderer() bootfiles.Renderer {
+	if s.world.clusters[0].keys.first != nil {
+		return keyedKops{s.kops}
+	}
+	return s.kops
 }
 
 func (p *process) run(cfg sync.Config) {

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/internal/kopskeyset"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -174,8 +175,10 @@ func (f TopologyBuilder) addPublic(
 			if err != nil {
 				return nil, fmt.Errorf("read the public part of %s: %w", name, err)
 			}
-			files[object.Key] = string(public)
-			continue
+			if isPublicPart(object.Key, public) {
+				files[object.Key] = string(public)
+				continue
+			}
 		}
 
 		// A secret that was never published is known from the nodeup configuration, unless it is newer than that.
@@ -186,6 +189,15 @@ func (f TopologyBuilder) addPublic(
 		}
 	}
 	return unpublished, nil
+}
+
+// isPublicPart reports whether the published copy of a secret can be used. A damaged one is published again, as an outdated one is.
+func isPublicPart(secretPath string, content []byte) bool {
+	if (topology.StoreSecret{Path: secretPath}).Keyset() == "" {
+		return len(content) > 0
+	}
+	_, err := kopskeyset.Parse(content)
+	return err == nil
 }
 
 // listUnpublishedAddons returns [desired.Cluster.UnpublishedAddons]. It repeats only requests that the context has cached.
