@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/apply/rotation"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // A planRun runs the steps of the plan, after the repairs.
@@ -102,6 +104,10 @@ func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool,
 	return true, nil
 }
 
+// kindsWithKeys are rendered from the public parts. Without those, kops takes the keys from the files of one group. In the middle of a
+// rotation these may be the old ones, and a group that already has the new ones would be written back.
+var kindsWithKeys = []topology.Kind{topology.KindStoreFile, topology.KindLaunchTemplate, topology.KindAutoScalingGroup}
+
 // applyStep gives a step to the operation that decides it.
 func (p *planRun) applyStep(ctx context.Context, step order.Step, turn rollout.Turn, out *Outcome) error {
 	change := step.Change
@@ -110,6 +116,8 @@ func (p *planRun) applyStep(ctx context.Context, step order.Step, turn rollout.T
 		return p.execute(ctx, "rollout", action.Wait(turn.Wait), out)
 	case change.Stops() && p.stopGroup != nil:
 		return p.stopGroup(ctx, change, out)
+	case p.in.AwaitsPublicParts && slices.Contains(kindsWithKeys, change.Ref.Kind):
+		return condition.Wait(condition.Of(condition.LeftToNext, "why", "Quorate first records the public part of a keyset or a secret"))
 	case change.RotatesKeys():
 		return p.execute(ctx, "rotation", rotation.Carry(change.Keysets, len(p.in.Steps) > 1), out)
 	case change.Member != nil:

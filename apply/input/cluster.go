@@ -38,6 +38,8 @@ type Cluster struct {
 	Unplanned bool
 	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.
 	Paused condition.Condition
+	// AwaitsPublicParts is set if the plan publishes a keyset or a secret of a running cluster, and was rendered without it.
+	AwaitsPublicParts bool
 	// Growth are the changes that add workers or recreate a deleted group although the manifests may not proceed, in order.
 	Growth []diff.Change
 

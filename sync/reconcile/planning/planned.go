@@ -2,6 +2,7 @@ package planning
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -109,7 +110,11 @@ type Comparison struct {
 // Input converts the plan into the input of the operations, which still needs its mode. manifests differs from p.Cluster while an
 // upgrade goes through an intermediate Kubernetes version.
 func (p Planned) Input(manifests desired.Cluster) input.Cluster {
+	isPublished := func(secret topology.Ref) bool { return p.Plan.Change(secret).Effect == diff.Create }
+
 	return input.Cluster{
+		AwaitsPublicParts: p.State.HasControlPlane() && slices.ContainsFunc(p.Cluster.ChangedSecrets, isPublished),
+
 		Observation: actual.Observation{At: p.At, State: p.State},
 		Target: input.Target{
 			Want:             p.Cluster.Topology,
