@@ -475,6 +475,7 @@ func killMember(c *cluster, member string) {
 // The documents of Quorate's state that a history may lose.
 const (
 	rolloutRecord   = "rollout.json"
+	rolloutsRecord  = "rollouts.json"
 	driftRecord     = "drift.json"
 	promotionRecord = "promotion.json"
 	allRecords      = "all"

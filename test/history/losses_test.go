@@ -415,6 +415,9 @@ func (p player) lose(l loss, versions storedVersions) {
 				item.write(older)
 			}
 		}
+		if l.kind == (storedKind{inStore, rolloutsRecord}) {
+			p.lostRecords[rolloutsRecord] = time.Now()
+		}
 		p.observe(byWorld)
 	})
 	if !l.restarts {

@@ -192,6 +192,11 @@ func (c *cluster) describeOpenNotice() string {
 	for _, n := range c.notices {
 		endsIt := func(later notice) bool {
 			isSameRollout := later.Rollout.ID == n.Rollout.ID || slices.Contains(later.Rollout.Continues, n.Rollout.ID)
+
+			// Only that record has the ID. The end must be announced all the same.
+			if lostAt := c.lostAt(rolloutsRecord); !n.at.After(lostAt) && later.at.After(lostAt) {
+				isSameRollout = true
+			}
 			return (later.Kind == notify.Finished && isSameRollout) || (later.Kind == status.EventHalted && !later.at.Before(n.at))
 		}
 
