@@ -3,6 +3,7 @@ package rollout
 import (
 	"testing"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -53,4 +54,18 @@ func TestTheSuccessorOfACrashingPodMustLastToEndItsExcuse(t *testing.T) {
 	r.setPodState(crashLoop, "dns")
 	r.reconcile(20)
 	r.wantWait(groupA, "i-a1", "")
+}
+
+func TestAPauseDoesNotHideACheckThatFailsAfterTheRollout(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.Record.Finish()
+	r.save()
+
+	r.in.Mode = input.ModeFinishInFlight
+	r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
+	r.reconcile(1)
+	if !r.Summarize().FailingCheck.IsSet() {
+		t.Error("the failing check is not reported")
+	}
 }

@@ -155,7 +155,7 @@ const bakeSubject = "bake"
 
 // findCheckProblems records a problem for each user check that is unknown or has started to fail.
 func (c *comparison) findCheckProblems() {
-	if !c.in.Mode.AppliesPlan() { // the checks were not evaluated, so each keeps its last result
+	if !c.in.Mode.AppliesPlan() && len(c.checks.Results) == 0 { // the checks were not evaluated, so each keeps its last result
 		for id, watch := range c.record.Watches {
 			if strings.HasPrefix(id, checkPrefix) {
 				c.addProblem(id, watch.Problem)
