@@ -227,6 +227,10 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			asks:     prod,
 			wantWait: condition.NeighbourUnhealthy,
 		},
+		"a peer that a command holds does not stop prod": {
+			events: []event{commit(prod), restart, reports(peer, Outcome{Locked: true})},
+			asks:   prod,
+		},
 		"a peer that has failed while the service was down stops prod": {
 			events:   []event{failsUnseen(peer), commit(prod), restart},
 			asks:     prod,

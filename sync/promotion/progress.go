@@ -169,7 +169,12 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	updated.Path = cluster.Path
 	p.setProgress(outcome.Cluster, updated)
 
-	wasAwaited := !outcome.Locked && p.looks.record(outcome, now)
+	// Without the lease, a reconcile sees the health but not the checks. Only a later environment waits for those, because a command
+	// may hold the lease for hours.
+	own := p.book.Rules.EnvironmentFor(cluster.Path)
+	isEarlier := slices.ContainsFunc(p.book.Rules.Environments, func(e rules.Environment) bool { return slices.Contains(e.After, own.Name) })
+	lacksChecks := outcome.Locked && isEarlier && len(own.Health.Checks) > 0
+	wasAwaited := !lacksChecks && p.looks.record(outcome, now)
 	if isRecorded && updated.isEquivalentForOthers(before) && !wasAwaited {
 		return p.looks.takeDue()
 	}
