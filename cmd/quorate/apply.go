@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,6 +138,8 @@ type applier struct {
 
 	// audit records the changes to the current cluster.
 	audit *recording.CommandLog
+	// beforeReconcile, if set, brings the source of the current cluster up to date.
+	beforeReconcile func(context.Context)
 	// applied has the clusters that the command is done with, by name.
 	applied map[string]appliedCluster
 	// progress is the display of the current call of converge.
@@ -230,7 +233,17 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, files []
 		if err := change.releaseHolds(ctx, log); err != nil {
 			return err
 		}
-		if err := a.converge(ctx, session, cluster, authorizingSource{Source: source, change: change, verdict: &verdict}); err != nil {
+
+		store, service, err := change.readServiceCommit(ctx)
+		if err != nil {
+			return err
+		}
+		a.beforeReconcile = nil
+		if service.Managed {
+			a.beforeReconcile = func(ctx context.Context) { source.follow(ctx, store, verdict.KnownRules) }
+		}
+
+		if err := a.converge(ctx, session, cluster, authorizingSource{Source: &source, change: change, verdict: &verdict}); err != nil {
 			return err
 		}
 		return change.saveVerdict(ctx, &verdict) // an empty plan has had no start
@@ -331,14 +344,17 @@ func (a *applier) reconcileUntilDone(
 	began := time.Now()
 	var passedPause *string
 	for {
+		if a.beforeReconcile != nil {
+			a.beforeReconcile(ctx)
+		}
+
 		reconcileBegan := time.Now()
 		result := session.Reconcile(ctx, cluster, cluster.Digest, source)
 		a.audit.RecordReconcile(ctx, cluster, result, reconcileBegan)
 
-		// The first reconcile finds a pause only if that is over, or was confirmed. A service stores one that is merged meanwhile.
-		if pause := result.Planned.Accepted.Paused; passedPause == nil {
-			passedPause = &pause
-		} else if pause != "" && pause != *passedPause {
+		// The first reconcile finds a pause only if that was confirmed. A service stores one that is merged meanwhile.
+		pause := result.Planned.Accepted.Paused
+		if passedPause = cmp.Or(passedPause, &pause); pause != "" && pause != *passedPause {
 			cluster.Policy.Paused = pause
 		}
 

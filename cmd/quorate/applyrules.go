@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/state"
 )
 
 // localRules is the source of the reconciles of quorate apply. It obeys the quorate.yaml of the working copy, because a CI job has no
@@ -58,16 +59,16 @@ func readLocalRules(ctx context.Context, cluster desired.Cluster, applied map[st
 
 	local.manifests = map[string]desired.Cluster{}
 	for _, other := range all.clusters {
-		state := rules.ClusterState{
+		described := rules.ClusterState{
 			Cluster:   other.Name,
 			Path:      nearest.relativePath(other.File),
 			ImageUses: other.ImageUses(),
 			Blocker:   "this command has not applied it; select it too",
 		}
 		if done, found := applied[other.Name]; found {
-			state = done.addTo(state)
+			described = done.addTo(described)
 		}
-		local.others = append(local.others, state)
+		local.others = append(local.others, described)
 		local.manifests[other.Name] = other
 	}
 
@@ -88,6 +89,18 @@ func withStoredRules(verdict authorization.LocalVerdict) localRules {
 		local.book.Problems = append(local.book.Problems, desired.Problem{File: rules.File, Severity: desired.Error, Message: why})
 	}
 	return local
+}
+
+// follow takes over the rules that a service has stored since the command began, so that a freeze stops its rollout too. known are the
+// texts from before. If the state store cannot be read, nothing is disrupted anyway.
+func (l *localRules) follow(ctx context.Context, store *state.Store, known []string) {
+	stored, err := authorization.Load(ctx, store)
+	if err == nil && stored.Serial != 0 && !slices.Contains(known, stored.Rules) {
+		l.book.Rules, l.book.Problems = rules.Rules{}, nil
+		if stored.Rules != "" {
+			l.book.Rules, l.book.Problems = rules.Read([]byte(stored.Rules))
+		}
+	}
 }
 
 // EvaluateRules decides as a service would, which knows of no other cluster at work.

@@ -37,6 +37,8 @@ type LocalVerdict struct {
 	HasPast bool
 	// ReplacesRulesOf is the commit of the stored rules, if the manifests come with others.
 	ReplacesRulesOf string
+	// KnownRules has the text of the stored rules, and of the manifests' own.
+	KnownRules []string
 	// Next is what to [Save] when they are applied, or nil if the state store needs no change.
 	Next *Stored
 }
@@ -62,6 +64,7 @@ func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Loc
 	if hasPast && len(ListEdits(book, wantedRules)) > 0 {
 		verdict.ReplacesRulesOf = stored.RulesCommit
 	}
+	verdict.KnownRules = []string{stored.Rules, wantedRules.Rules}
 	verdict.ID = releaseID(wanted, wantedRules, stored.Serial)
 
 	next := stored.withVersion(wanted, cmp.Or(local.Commit, stored.Commit))

@@ -205,7 +205,9 @@ func (p *Pass) storeRulesOfInvalid(ctx context.Context, units map[string]manifes
 	for name, entry := range p.record.Entries {
 		_, file, _ := strings.Cut(entry.Identity, " ")
 		_, isJudged := verdicts[name]
-		isInvalid := func(path string) bool { return len(units[path].Errors()) > 0 && containsAny([]string{path}, []string{file}) }
+		isInvalid := func(path string) bool {
+			return len(units[path].Errors()) > 0 && containsAny([]string{path}, []string{file})
+		}
 		if isJudged || entry.ConfigBase == "" || !p.book.hasRules() || !slices.ContainsFunc(slices.Collect(maps.Keys(units)), isInvalid) {
 			continue
 		}

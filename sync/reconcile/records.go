@@ -186,7 +186,7 @@ func nextSettings(manifests desired.Cluster, result Result) desired.Settings {
 		next.SpecDigest = ""
 		next.Rolling = nil
 		next.VerifyBackups = 0
-	case manifests.Policy.Paused != "": // a pause is always safe
+	default: // a pause and a resume never wait
 		next.Paused = manifests.Policy.Paused
 	}
 

@@ -50,18 +50,11 @@ func ReadServiceCommit(ctx context.Context, store *state.Store) (ServiceCommit, 
 // newServiceCommit prefers the settings, which are saved before a reconcile changes anything. The status is stored after it, so
 // it is behind if the service was killed.
 func newServiceCommit(stored status.Stored, settings desired.Settings) ServiceCommit {
-	service := ServiceCommit{Managed: true, Revision: settings.Service, serial: settings.Confirmations.Serial}
-	isResumed := stored.Digest == settings.Service.Digest
+	service := ServiceCommit{Managed: true, Revision: settings.Service, Pause: settings.Paused, serial: settings.Confirmations.Serial}
 	for _, why := range stored.Status.Conditions {
 		if why.Is(condition.HistoryUnrelated) {
 			service.Hold = why
 		}
-		isResumed = isResumed && !why.Is(condition.Paused)
-	}
-
-	// The settings keep the annotation until later manifests are applied.
-	if !isResumed {
-		service.Pause = settings.Paused
 	}
 
 	switch {

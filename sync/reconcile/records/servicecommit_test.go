@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -94,20 +93,15 @@ func TestAStaleConfirmationIsForOneSituation(t *testing.T) {
 }
 
 func TestManifestsThatLackTheServicesPauseNeedAnotherConfirmation(t *testing.T) {
-	settings := desired.Settings{Paused: "incident", Service: desired.Revision{Commit: "pause", Digest: "paused"}}
-	paused := status.Status{Conditions: []condition.Condition{condition.Of(condition.Paused, "why", "incident", "cluster", "prod")}}
-
 	for name, tt := range map[string]struct {
-		stored     status.Stored
-		localPause string
-		want       bool
+		servicePause, localPause string
+		want                     bool
 	}{
-		"the service is paused":                       {stored: status.Stored{Digest: "paused", Status: paused}, want: true},
-		"it was killed before it stored the status":   {stored: status.Stored{Digest: "old"}, want: true},
-		"it has seen the resume, and the rest waits":  {stored: status.Stored{Digest: "paused"}},
-		"the manifests stop the command by their own": {stored: status.Stored{Digest: "paused", Status: paused}, localPause: "incident"},
+		"the service is paused": {servicePause: "incident", want: true},
+		"it is not":             {},
+		"the manifests stop the command by themselves": {servicePause: "incident", localPause: "incident"},
 	} {
-		service := newServiceCommit(tt.stored, settings)
+		service := newServiceCommit(status.Stored{}, desired.Settings{Paused: tt.servicePause, Service: desired.Revision{Commit: "pause"}})
 		local := desired.Cluster{Digest: "old", Policy: desired.Policy{Paused: tt.localPause}}
 		request, got := service.RequestToPassPause(local)
 		if got != tt.want {
