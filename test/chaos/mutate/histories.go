@@ -352,7 +352,7 @@ var companyPromises = []promise{
 		name:  "a cluster that waits for staging holds no slot",
 		rule:  "deadlock|rest",
 		needs: `staging.*(=cp|=all|upgrade).*every:.*(=cp|=all|upgrade)`,
-		edits: []edit{runAfter("sync/promotion/progress.go", "(p.Busy == \"\" && !outcome.Paused)", "mustYield = false")},
+		edits: []edit{runAfter("sync/promotion/progress.go", "(p.Busy == \"\" && !outcome.IsRolling && !outcome.Paused)", "mustYield = false")},
 	},
 	{
 		name:  "a closed window stops a rollout",
