@@ -70,6 +70,11 @@ func (w *walk) listCommits(steps []gitrepo.Step, before Version) ([]merge, error
 			continue
 		}
 
+		// The cluster may have passed through a folder that neither the head nor the authorized version has it in.
+		if folder := folderOf(after.Cluster.File); !slices.Contains(w.paths, folder) {
+			w.paths = append(slices.Clip(w.paths), folder)
+		}
+
 		next := merge{before: before, after: *after, parent: step.Parent, commit: step.Commit, sides: step.Sides}
 		for _, later := range steps[i+1:] {
 			if len(step.Sides) > 0 || len(later.Sides) > 0 {

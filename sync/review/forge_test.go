@@ -223,7 +223,7 @@ func (f *forge) merge(number int, style mergeStyle) {
 	diffBase := f.git("merge-base", before, head)
 	if style == rebase || style == rebaseAndMerge {
 		f.git("checkout", "-q", head)
-		f.git("rebase", "-q", "--force-rebase", "main")
+		f.git("rebase", "-q", "--force-rebase", "--reapply-cherry-picks", "main") // or it drops an edit that main has had and reverted
 		head = f.git("rev-parse", "HEAD")
 		if f.kind == host.GitLab { // it rebases the source branch
 			f.pushToPull(f.pulls[number])

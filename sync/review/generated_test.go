@@ -191,6 +191,17 @@ func (m *merger) mergeOne() {
 	}
 
 	style := m.pickStyle()
+
+	// GitLab's rebase replaces the commit that was approved. Only the service's record then says what the reviewer has seen, so the
+	// approval must be as new as that record, and the service must judge the merge before it loses it.
+	if needsRecord := isApproved && m.kind == host.GitLab && (style == rebase || style == rebaseAndMerge); needsRecord {
+		m.verify()
+		m.reviewAll()
+		m.approve(number)
+		m.mayRelease[number] = m.listHeld()
+		defer m.verify()
+	}
+
 	m.t.Logf("#%d is merged by %s", number, style)
 	m.merge(number, style)
 	delete(m.proposed, number)

@@ -157,6 +157,14 @@ func TestAnEarlierPushDoesNotUseUpTheApprovalOfAMerge(t *testing.T) {
 	f.wantHeld("after its revert")
 }
 
+func TestAnApprovedMergeIsFoundBetweenTwoMoves(t *testing.T) {
+	f := newForge(t, host.Gitea, prodName)
+	f.move(prodName, "first")
+	f.merge(f.openApproved(func() { f.edit(f.fileOf(prodName), sshAccess.values[0], sshAccess.values[1]) }), squash)
+	f.move(prodName, "second")
+	f.wantHeld("after the second move")
+}
+
 func TestAnOpenPullRequestApprovesNoPush(t *testing.T) {
 	f := newForge(t, host.Gitea, prodName)
 	f.turn(machineType, 1)
