@@ -418,6 +418,11 @@ func (p player) lose(l loss, versions storedVersions) {
 		if l.kind == (storedKind{inStore, rolloutsRecord}) {
 			p.lostRecords[rolloutsRecord] = time.Now()
 		}
+
+		// No one may write until a lease of an unknown holder has expired, just as after the death of a leader.
+		if l.kind == (storedKind{inStore, "lease.json"}) {
+			s.interruptedAt = time.Now()
+		}
 		p.observe(byWorld)
 	})
 	if !l.restarts {
