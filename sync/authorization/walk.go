@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff/manifest"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
@@ -51,7 +52,7 @@ type refusal struct {
 func (r refusal) isSet() bool { return r.commit != "" }
 
 func (r refusal) describeWait() condition.Condition {
-	return condition.Of(condition.ApprovalsUnchecked, "commit", printable.ShortHash(r.commit), "why", r.err)
+	return condition.Of(condition.ApprovalsUnchecked, "commit", printable.ShortHash(r.commit), "why", awscall.Explain(r.err))
 }
 
 // A passedMerge is a difference that needed nothing, or had its approvals.

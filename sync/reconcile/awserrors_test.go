@@ -25,6 +25,8 @@ var toleratedFailures = map[string]string{
 	`\.StatusCheck`:                     "it is one of several health checks of a node, and counts as unknown",
 	`\.pollPause`:                       "the poll only wakes the cluster, whose reconcile reads the pause itself",
 	`\.readPause`:                       "the result matters only to a step that is about to start a disruption",
+	`\.CopyRolloutTime`:                 "the copy matters only if an older record is put back, and the next action writes it",
+	`\.judgeCluster`:                    "the poll makes it, and holds the cluster; the status shows it one reconcile later",
 	`\.reviewStoppedWork`:               "it only adds warnings to the plan, and applying reads the same record again",
 	`\.save < .*(Evaluate|RecordDone)`:  "the next reconcile saves the drift history",
 	`\.RecordDrain < \S+\.drainNode`:    "a control-plane node that is out of service must finish its drain",

@@ -3,6 +3,7 @@
 package reconcile_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sync/authorization"
 )
 
 func (o operator) createVPC(cidr string, tags topology.Tags) string {
@@ -73,8 +75,10 @@ func TestTwoResourcesOfOneNameStopTheReconcileBeforeItsFirstChange(t *testing.T)
 				t.Errorf("want an error that contains %q, got %v", part, result.Err)
 			}
 		}
-		if n := sim.region.MutatingCalls(); n != 0 {
-			t.Errorf("got %d mutating calls, want 0", n)
+		isBaseline := func(url string) bool { return strings.HasSuffix(url, "/"+authorization.StoredFile) }
+		hasBaseline := slices.ContainsFunc(sim.region.ListObjects("s3://state.example.com/.quorate/"), isBaseline)
+		if n := sim.region.MutatingCalls(); n != 1 || !hasBaseline {
+			t.Errorf("got %d mutating calls, want only the one with which the poll stores the rules", n)
 		}
 		if d := cmp.Diff(before, inventory(sim.region)); d != "" {
 			t.Errorf("the inventory changed (-before +after):\n%s", d)
