@@ -96,7 +96,11 @@ func savedRegion(ts *testscript.TestScript, manifest string, flags []string) (di
 	startRegion(ts, "builder", append([]string{"--dir", building}, zones...))
 	cluster := metadataName.FindStringSubmatch(text)[1]
 	loadSharedKeys(ts, cluster)
-	ts.Check(ts.Exec(creator(ts), "apply", manifest, "--yes", "--proxy", ts.Getenv("PROXY"), "--interval", "200ms"))
+
+	// Beside the script's own quorate.yaml, the result would depend on which script asks first.
+	alone := dir + ".yaml"
+	ts.Check(os.WriteFile(alone, []byte(text), 0o600))
+	ts.Check(ts.Exec(creator(ts), "apply", alone, "--yes", "--proxy", ts.Getenv("PROXY"), "--interval", "200ms"))
 	storeSharedKeys(ts, cluster)
 	eventuallyCommand(ts, false, []string{"^saved$", "request", http.MethodPost, standalone.SavePath})
 	endCommand(ts, false, []string{"builder", "TERM", "0"})
