@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 )
@@ -110,6 +111,10 @@ func (s approvalsService) ChangesExisting(ctx context.Context, cluster desired.C
 
 func (s approvalsService) OnlyMonitors() bool { return s.cfg.Approvals.onlyMonitors() }
 
+func (s approvalsService) HasClaimConflict(ctx context.Context, cluster desired.Cluster) bool {
+	return s.cfg.Approvals.hasClaimConflict(ctx, cluster)
+}
+
 func (s approvalsService) LastApplied(ctx context.Context, cluster string) (string, error) {
 	s.set.mu.Lock()
 	commit := s.set.inventory[cluster].Commit
@@ -134,6 +139,7 @@ type approvalsBackend interface {
 	lastAudited(ctx context.Context, cluster string) (string, error)
 	clusterStore(context.Context, desired.Cluster) (*state.Store, error)
 	onlyMonitors() bool
+	hasClaimConflict(context.Context, desired.Cluster) bool
 }
 
 // repositoryApprovals implements [approvalsBackend].
@@ -152,6 +158,15 @@ func (a repositoryApprovals) clusterStore(ctx context.Context, cluster desired.C
 }
 
 func (a repositoryApprovals) onlyMonitors() bool { return a.repo.service.elector.OnlyMonitors() }
+
+// hasClaimConflict reserves nothing. If the state stores cannot be read, it goes by the clusters of this service.
+func (a repositoryApprovals) hasClaimConflict(ctx context.Context, cluster desired.Cluster) bool {
+	found, err := a.repo.service.surveyClaims(ctx, cluster)
+	if err != nil {
+		found = identity.Survey{New: cluster.Claims().Items}
+	}
+	return found.Check(cluster, a.repo.claims.List()) != nil
+}
 
 // verifyAuthorized returns a wait if a cluster's state store has a verdict that the last poll has not seen, and then asks for a poll.
 func (r *repository) verifyAuthorized(ctx context.Context, req reconcile.Request) condition.Condition {

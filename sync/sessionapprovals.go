@@ -157,4 +157,7 @@ func (c commandCheck) ClusterStore(ctx context.Context, cluster desired.Cluster)
 
 func (commandCheck) OnlyMonitors() bool { return false }
 
+// HasClaimConflict returns false, because a command has checked the claims before it took the lease.
+func (commandCheck) HasClaimConflict(context.Context, desired.Cluster) bool { return false }
+
 func (commandCheck) SaveAuthorized(authorization.Record) {}

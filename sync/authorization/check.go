@@ -39,6 +39,8 @@ type Service interface {
 	ClusterStore(context.Context, desired.Cluster) (*state.Store, error)
 	// OnlyMonitors reports whether another process may be the leader. Nothing is written to a cluster's state store then.
 	OnlyMonitors() bool
+	// HasClaimConflict reports whether the manifests name a store or a resource of another cluster.
+	HasClaimConflict(context.Context, desired.Cluster) bool
 	// SaveAuthorized stores the record.
 	SaveAuthorized(Record)
 }

@@ -292,6 +292,12 @@ func (p *Pass) store(ctx context.Context, before past, verdict clusterVerdict) (
 		return before.stored.Serial, nil
 	}
 
+	// Say that a commit puts dev's configBase inside prod's. Its reconcile refuses that, and nothing must have been written there.
+	isNewPlace := before.stored.Serial == 0 || before.entry.ConfigBase != settled.Cluster.ConfigBase
+	if isNewPlace && p.check.cfg.Service.HasClaimConflict(ctx, settled.Cluster) {
+		return before.stored.Serial, nil
+	}
+
 	next := before.stored.withVersion(settled.Version, settled.commit)
 	book := verdict.book.newest()
 	next.Rules, next.RulesCommit = book.Rules, book.commit

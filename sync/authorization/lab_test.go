@@ -179,6 +179,8 @@ func (l *lab) ClusterStore(_ context.Context, c desired.Cluster) (*state.Store, 
 
 func (*lab) OnlyMonitors() bool { return false }
 
+func (*lab) HasClaimConflict(context.Context, desired.Cluster) bool { return false }
+
 func (l *lab) SaveAuthorized(record Record) { l.record = record }
 
 func (*lab) Assess(_ context.Context, base *desired.Cluster, merged desired.Cluster) (assessed Assessment, _ error) {

@@ -376,6 +376,8 @@ func (f *forge) ChangesExisting(_ context.Context, c desired.Cluster) (bool, err
 
 func (*forge) OnlyMonitors() bool { return false }
 
+func (*forge) HasClaimConflict(context.Context, desired.Cluster) bool { return false }
+
 func (f *forge) LastApplied(_ context.Context, cluster string) (string, error) {
 	return f.applied[cluster], nil
 }
