@@ -248,7 +248,7 @@ func (p *Pass) describeHold(verdict clusterVerdict) (Hold, bool) {
 		return Hold{}, false
 	}
 
-	hold := Hold{Reason: why.describeWait(), Commit: authorized.commit, wanted: verdict.wanted, confirmIn: verdict.entry.locate(wanted.Name)}
+	hold := Hold{Commit: authorized.commit, wanted: verdict.wanted, confirmIn: verdict.entry.locate(wanted.Name)}
 	if hold.confirmIn.ConfigBase == "" && p.trustsStore(wanted) {
 		hold.confirmIn = wanted
 	}
@@ -256,7 +256,9 @@ func (p *Pass) describeHold(verdict clusterVerdict) (Hold, bool) {
 		hold.Cluster = authorized.Cluster.WithPauseOf(wanted)
 	}
 
-	if why.err == nil {
+	if why.err != nil {
+		hold.Reason = why.describeWait()
+	} else {
 		hold.id = releaseID(verdict.wanted, *cmp.Or(p.headRules, &Version{Rules: verdict.book.newest().Rules}), p.check.findKnown(wanted.Name).Serial)
 		hold.Reason = condition.Of(condition.NotApproved, "commit", printable.ShortHash(why.commit), "why", why.missing, "id", hold.id).
 			WithSince(since)
