@@ -417,9 +417,9 @@ var importRules = map[string]importRule{
 	"sync/authorization": {
 		[]string{
 			"desired", "diff", "diff/manifest", "internal/condition", "internal/confirm", "internal/filetree", "internal/format",
-			"internal/lists", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/gitrepo", "sync/git/manifests", "sync/rules", "sync/state",
+			"internal/awscall", "internal/lists", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/gitrepo", "sync/git/manifests", "sync/rules", "sync/state",
 		},
-		"it judges commits, and never looks at AWS",
+		"it judges commits, and makes no AWS call itself",
 	},
 	"sync/review": {
 		[]string{
