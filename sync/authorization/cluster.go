@@ -95,14 +95,9 @@ func (p *Pass) needsNoWalk(wanted Version, paths []string) bool {
 	return isStored && entry.HeldSince.IsZero() && !p.hasCommitsFor(paths, entry.Commit)
 }
 
-// postpone returns the verdict for a cluster that cannot be judged now. It still gets more workers.
+// postpone returns the verdict for a cluster that cannot be judged now.
 func (p *Pass) postpone(wanted Version, before past, err error) clusterVerdict {
-	start := before.start
-	if start.Cluster.Name != "" {
-		start.Cluster = addFreeGrowth(before.book.newest().parseRules(), start.Cluster, wanted.Cluster)
-	}
-
-	waiting := result{reached: []point{start}, refusal: refusal{commit: p.head, err: err}}
+	waiting := result{reached: []point{before.start}, refusal: refusal{commit: p.head, err: err}}
 	return clusterVerdict{result: waiting, book: before.book, wanted: wanted, entry: before.entry}
 }
 
@@ -257,11 +252,10 @@ func addFreeGrowth(book rules.Rules, authorized, wanted desired.Cluster) desired
 	return authorized.WithAtLeast(wanted.WorkerSizes())
 }
 
-// keepGrowth lets workers be added during a hold, and makes them part of what is authorized. Otherwise a push could take them away
-// again, and count as no change.
+// keepGrowth makes the workers that are added during a hold part of what is authorized. Otherwise a push could take them away again,
+// and count as no change.
 //
-// A maxSize that only the refused merge has raised waits with that merge. Say that it were applied, and an autoscaler used the room. The
-// revert of the merge would then remove workers, and could not end the hold without approvals.
+// A maxSize that only the refused merge has raised is left out. It launches no node, and the revert of that merge must end the hold.
 func keepGrowth(verdict clusterVerdict) result {
 	judged, newest := verdict.result, verdict.newest()
 	if newest.Cluster.Name == "" {

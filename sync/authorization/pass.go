@@ -253,7 +253,7 @@ func (p *Pass) describeHold(verdict clusterVerdict) (Hold, bool) {
 		hold.confirmIn = wanted
 	}
 	if authorized.Cluster.Name != "" {
-		hold.Cluster = authorized.Cluster.WithPauseOf(wanted)
+		hold.Cluster = addFreeGrowth(book, authorized.Cluster, wanted).WithPauseOf(wanted)
 	}
 
 	if why.err != nil {

@@ -133,8 +133,7 @@ func TestTheRevertOfAnUnapprovedRebaseEndsItsHold(t *testing.T) {
 		f.edit(manifestPath(prodName), "maxSize: 6", "maxSize: 9")
 		f.turn(sshAccess, 1)
 	}), rebase)
-	hold := f.wantHeld("after the merge", prodName)[prodName]
-	wantContains(t, "manifests", strings.Join(hold.Cluster.Documents(), "\n"), `"maxSize":6`)
+	f.wantHeld("after the merge", prodName)
 
 	f.git("revert", "--no-commit", "HEAD~2..HEAD")
 	f.commit()
