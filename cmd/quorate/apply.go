@@ -206,7 +206,7 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, files []
 		return err
 	}
 
-	// Once is enough: the service applies no commit while this command holds the lease.
+	// The service applies no commit while this command holds the lease. A later pause or freeze is found before each reconcile.
 	if err := change.checkServiceCommit(ctx); err != nil {
 		return err
 	}
@@ -240,7 +240,7 @@ func (a *applier) applyCluster(ctx context.Context, change localChange, files []
 		}
 		a.beforeReconcile = nil
 		if service.Managed {
-			a.beforeReconcile = func(ctx context.Context) { source.follow(ctx, store, verdict.KnownRules) }
+			a.beforeReconcile = func(ctx context.Context) { source.adoptStoredRules(ctx, store, verdict.KnownRules) }
 		}
 
 		if err := a.converge(ctx, session, cluster, authorizingSource{Source: &source, change: change, verdict: &verdict}); err != nil {

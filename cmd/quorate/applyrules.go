@@ -91,9 +91,9 @@ func withStoredRules(verdict authorization.LocalVerdict) localRules {
 	return local
 }
 
-// follow takes over the rules that a service has stored since the command began, so that a freeze stops its rollout too. known are the
+// adoptStoredRules takes over the rules that a service has stored since the command began, so that a freeze stops its rollout too. known are the
 // texts from before. If the state store cannot be read, nothing is disrupted anyway.
-func (l *localRules) follow(ctx context.Context, store *state.Store, known []string) {
+func (l *localRules) adoptStoredRules(ctx context.Context, store *state.Store, known []string) {
 	stored, err := authorization.Load(ctx, store)
 	if err == nil && stored.Serial != 0 && !slices.Contains(known, stored.Rules) {
 		l.book.Rules, l.book.Problems = rules.Rules{}, nil

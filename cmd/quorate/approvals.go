@@ -62,7 +62,8 @@ func (a *applier) checkApprovals(
 
 	// Say that one push adds a cluster, and an environment without approvals for it. Only the other clusters know the rules from before.
 	isFirst := !verdict.HasPast && (verdict.Next != nil || !local.Exists)
-	if isUnchecked := isFirst && change.head != "" && a.repository.Git.URL == ""; isUnchecked && err == nil {
+	hasOnlyClone := change.head != "" && a.repository.Git.URL == ""
+	if err == nil && isFirst && hasOnlyClone {
 		all, _ := readManifests(ctx, change.cluster.StateStore(), nil, found.folder) // their problems do not stop this cluster
 		if local.OthersRules = a.service.FindStoredRules(ctx, all.clusters); local.OthersRules != "" {
 			verdict, err = a.service.JudgeLocal(ctx, local, a.repository)
