@@ -1,8 +1,10 @@
 package actual
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -19,8 +21,10 @@ type Balancer struct {
 	Targets map[string]TargetState
 	// Ports are those at which it reaches its targets.
 	Ports []int
-	// Err is why Targets and Ports are unknown.
-	Err error
+	// Err is why Targets and Ports are unknown. IsDeleted is set if AWS no longer has it.
+	Err       error
+	IsDeleted bool
+	BalancerSettings
 
 	// TargetsPods is set for a target group of the type ip. Addresses has its targets, and [Observation.LocateTargets] derives the rest:
 	// an instance is healthy in Targets if all its pods are.
@@ -32,6 +36,14 @@ type Balancer struct {
 	Workloads []string
 }
 
+// BalancerSettings are what a listing says about a target group or a Classic load balancer.
+type BalancerSettings struct {
+	// NoticeTime is how long its health check needs to report a target that has begun to fail.
+	NoticeTime time.Duration
+	// Zones are those in which its targets get traffic. It is empty for a target group without a load balancer.
+	Zones []string
+}
+
 // CountHealthy returns how many healthy targets would leave with an instance.
 func (b Balancer) CountHealthy(instance string) int {
 	switch {
@@ -41,6 +53,16 @@ func (b Balancer) CountHealthy(instance string) int {
 		return 1
 	}
 	return 0
+}
+
+// StateOf returns the state of the ip target with an address, or "" if there is none. Of several ports, a healthy one counts.
+func (b Balancer) StateOf(address netip.Addr) (state TargetState) {
+	for _, target := range b.Addresses {
+		if target.Address == address && state != TargetHealthy {
+			state = target.State
+		}
+	}
+	return state
 }
 
 // Name returns the name that messages and quorate.dev/ignore-health use.

@@ -18,7 +18,7 @@ type KubernetesAPI interface {
 	Readiness(ctx context.Context, node string) kube.Readiness
 	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
 	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
-	Replicas(ctx context.Context) (map[string]int, error)
+	Replicas(ctx context.Context) (wanted, ready map[string]int, _ error)
 	LocalServices(ctx context.Context) ([]kube.Service, error)
 	InstalledAddons(ctx context.Context) (map[string]string, time.Time, error)
 }
@@ -58,8 +58,10 @@ type Kubernetes struct {
 	Pods  []kube.Pod
 	// OnlySystemPods is set if Pods may have only the namespaces that health is assessed from.
 	OnlySystemPods bool
-	// Replicas has the number of pods that each Deployment and StatefulSet wants.
-	Replicas map[string]int
+	// Namespaces are those whose pods were listed. It is nil for all.
+	Namespaces []string
+	// Replicas has the number of pods that each Deployment and StatefulSet wants, and ReadyReplicas how many its controller counts as ready.
+	Replicas, ReadyReplicas map[string]int
 	// Err is why Nodes, Pods or Replicas are unknown. Nothing else is read then.
 	Err error
 
@@ -75,6 +77,18 @@ type Kubernetes struct {
 	Addons          map[string]string
 	AddonsUpdatedAt time.Time
 	AddonsErr       error
+}
+
+// HasPodsOf reports whether the observation has all pods of a workload, and knows how many it wants.
+func (k Kubernetes) HasPodsOf(workload string) bool {
+	isListed := k.Namespaces == nil || slices.Contains(k.Namespaces, kube.NamespaceOf(workload))
+	return k.Err == nil && k.Replicas != nil && isListed
+}
+
+// IsAtLeast reports whether the controller of a workload says that it has this many ready pods, or all that it wants.
+func (k Kubernetes) IsAtLeast(workload string, pods int) bool {
+	wanted, isKnown := k.Replicas[workload]
+	return isKnown && pods != AlwaysListPods && k.ReadyReplicas[workload] >= min(pods, wanted)
 }
 
 // ListNodes lists the nodes. api is nil without credentials.
@@ -120,16 +134,21 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 		return seen
 	}
 
+	// The controllers come first, because they say whose pods are worth listing.
+	if (req.Rollout && req.AllPods) || len(req.Watched.Workloads) > 0 {
+		if seen.Replicas, seen.ReadyReplicas, seen.Err = o.Kubernetes.Replicas(ctx); seen.Err != nil {
+			return seen
+		}
+	}
+
 	seen.OnlySystemPods = !req.AllPods
-	seen.Pods, seen.Err = listIn(ctx, req.listPodNamespaces(), o.Kubernetes.Pods)
+	seen.Namespaces = req.listPodNamespaces(seen)
+	seen.Pods, seen.Err = listIn(ctx, seen.Namespaces, o.Kubernetes.Pods)
 	if seen.Err != nil {
 		return seen
 	}
 
 	seen.Workloads, seen.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
-	if (req.Rollout && req.AllPods) || len(req.EvictedFrom) > 0 {
-		seen.Replicas, seen.Err = o.Kubernetes.Replicas(ctx)
-	}
 	if req.Addons {
 		seen.Addons, seen.AddonsUpdatedAt, seen.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
 	}
@@ -137,12 +156,17 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 }
 
 // listPodNamespaces returns the namespaces whose pods are read, or nil for all.
-func (req Request) listPodNamespaces() []string {
+func (req Request) listPodNamespaces(seen Kubernetes) []string {
 	if req.AllPods || len(req.Namespaces) == 0 {
 		return nil
 	}
 
-	namespaces := slices.Concat(req.Namespaces, req.EvictedFrom)
+	namespaces := slices.Clone(req.Namespaces)
+	for workload, pods := range req.Watched.Workloads {
+		if !seen.IsAtLeast(workload, pods) {
+			namespaces = append(namespaces, kube.NamespaceOf(workload))
+		}
+	}
 	slices.Sort(namespaces)
 	return slices.Compact(namespaces)
 }

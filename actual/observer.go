@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +23,8 @@ type Observation struct {
 	Groups map[topology.Ref]GroupDetails
 	// Balancers are those that may have workers as targets.
 	Balancers []Balancer
+	// WatchedBalancers are those of [Watched.Balancers] that are not among them.
+	WatchedBalancers []Balancer
 }
 
 // An Observer reads the running cluster. The reconcile, the probe, quorate check and the quorum gate all use it.
@@ -55,8 +58,7 @@ type Request struct {
 
 	// Namespaces are those with system-critical pods. If it is empty, all are read.
 	Namespaces []string
-	// EvictedFrom are the namespaces of the workloads that have not recovered from a drain. Their pods and replicas are read too.
-	EvictedFrom []string
+	Watched    Watched
 	// AllPods also reads the pods of other namespaces, and Addons the addons that kops has installed. Rollouts need both.
 	AllPods, Addons bool
 	// Rollout reads [Observation.Balancers], and with AllPods also [Kubernetes.Replicas] and [Kubernetes.LocalServices].
@@ -65,6 +67,17 @@ type Request struct {
 	// Recent may be a control plane that was read for the same Want. It is reused unless it is stale.
 	Recent *ControlPlane
 }
+
+// Watched is what an observation reads after a write, to see its outcome.
+type Watched struct {
+	// Balancers have only their IDs, groups and types.
+	Balancers []Balancer
+	// Workloads has the number of ready pods that each should have. Its namespace's pods are listed unless its controller reports as many.
+	Workloads map[string]int
+}
+
+// AlwaysListPods stands for a number in [Watched.Workloads] if the controller's word is not enough.
+const AlwaysListPods = -1
 
 // Observe reads the control plane, Kubernetes and the groups. What cannot be read is recorded in the observation.
 func (o Observer) Observe(ctx context.Context, req Request) Observation {
@@ -86,6 +99,7 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	if req.Rollout {
 		seen.Balancers = o.AWS.WorkerBalancers(ctx, req.State)
 	}
+	seen.WatchedBalancers = o.readWatched(ctx, req, seen.Balancers)
 
 	reading.Wait()
 	seen.Balancers = seen.LocateTargets(seen.Balancers)
@@ -97,8 +111,19 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	return seen
 }
 
-// Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. It makes no request to AWS. Of req,
-// it uses only the namespaces.
+// readWatched reads the targets of the watched load balancers, except for those that have been read already.
+func (o Observer) readWatched(ctx context.Context, req Request, read []Balancer) []Balancer {
+	unread := slices.DeleteFunc(slices.Clone(req.Watched.Balancers), func(watched Balancer) bool {
+		return slices.ContainsFunc(read, func(other Balancer) bool { return other.ID == watched.ID })
+	})
+	if len(unread) == 0 {
+		return nil
+	}
+	return o.AWS.ReadBalancers(ctx, unread)
+}
+
+// Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. Of req, it uses only the namespaces and
+// what is watched. It asks AWS for nothing but the targets of watched load balancers.
 func (o Observer) Refresh(ctx context.Context, last Observation, req Request) Observation {
 	seen := last
 	if last.ControlPlane != nil {
@@ -107,6 +132,7 @@ func (o Observer) Refresh(ctx context.Context, last Observation, req Request) Ob
 		o.probeEtcd(ctx, &controlPlane)
 		seen.ControlPlane = &controlPlane
 		seen.Kubernetes = o.readWorkloads(ctx, controlPlane.KubeNodes, req)
+		seen.WatchedBalancers = o.readWatched(ctx, req, nil)
 	}
 
 	seen.At = o.Now()
@@ -156,6 +182,7 @@ type Reader interface {
 	LastLaunch(ctx context.Context, group string) (Launch, error)
 	Targets(ctx context.Context, balancers []topology.Ref, ids topology.Bindings) (Targets, error)
 	WorkerBalancers(ctx context.Context, state State) []Balancer
+	ReadBalancers(ctx context.Context, balancers []Balancer) []Balancer
 	StatusChecks(ctx context.Context, instances ...string) map[string]StatusCheck
 	DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error)
 	ListAPIServers(ctx context.Context) ([]topology.Instance, error)

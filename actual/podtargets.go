@@ -127,3 +127,29 @@ func (book addressBook) findWorkloads(addresses []netip.Addr) []string {
 	}
 	return slices.Sorted(maps.Keys(found))
 }
+
+// ListLocalPods returns the pods that a load balancer reaches only on their own nodes: through a Service with externalTrafficPolicy:
+// Local, or at a hostPort. Those of a DaemonSet do not count, because a new node gets one without a drain.
+func (k Kubernetes) ListLocalPods(balancer Balancer) (pods []kube.Pod) {
+	isTargetPort := func(port int) bool { return slices.Contains(balancer.Ports, port) }
+	services := slices.DeleteFunc(slices.Clone(k.LocalServices), func(service kube.Service) bool {
+		return !slices.ContainsFunc(service.NodePorts, isTargetPort)
+	})
+
+	for _, pod := range k.Pods {
+		isSelected := slices.ContainsFunc(services, func(service kube.Service) bool { return service.Selects(pod) })
+		if isSelected || slices.ContainsFunc(pod.HostPorts, isTargetPort) {
+			pods = append(pods, pod)
+		}
+	}
+	return pods
+}
+
+// ListLocalWorkloads returns the workloads of [Kubernetes.ListLocalPods], sorted.
+func (k Kubernetes) ListLocalWorkloads(balancer Balancer) []string {
+	workloads := map[string]bool{}
+	for _, pod := range k.ListLocalPods(balancer) {
+		workloads[pod.Workload] = true
+	}
+	return slices.Sorted(maps.Keys(workloads))
+}

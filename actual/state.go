@@ -51,6 +51,8 @@ type Facts struct {
 	NetworkLoadBalancers int
 	// ServiceTargetGroups are the target groups with which a controller may register the cluster's nodes or pods.
 	ServiceTargetGroups []ServiceTargetGroup
+	// TargetGroups has the settings of the target groups in the cluster's VPC, by ARN.
+	TargetGroups map[string]BalancerSettings `json:",omitempty"`
 	// DefaultRoutes says which instances cannot leave the VPC, whoever owns their route tables.
 	DefaultRoutes DefaultRoutes
 	// API is the address of the API load balancer.

@@ -79,6 +79,8 @@ type Input struct {
 	// Restore is the latest recorded etcd restore.
 	Restore     restore.Restore
 	SaveRestore func(context.Context, restore.Restore) error
+	// AnnounceDrains is called before the first pod leaves these instances, from several goroutines. It may be nil.
+	AnnounceDrains func(ctx context.Context, instances []string)
 	// SaveCreated merges changes into the stored log of created resources that AWS may not show yet.
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 	Maintenance etcd.MaintenancePolicy

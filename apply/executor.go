@@ -60,12 +60,15 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	if in.Progress == nil {
 		in.Progress = func(Outcome) {}
 	}
+	if in.AnnounceDrains == nil {
+		in.AnnounceDrains = func(context.Context, []string) {}
+	}
 
 	e := &executor{
 		cfg:      cfg,
 		in:       in,
 		reader:   reader,
-		recorder: &recorder{state: in.Rollout, save: in.SaveRollout},
+		recorder: &recorder{state: in.Rollout, save: in.SaveRollout, announceDrains: in.AnnounceDrains},
 		status:   &statusRecorder{statuses: in.Statuses, backstops: in.Backstops, save: in.SaveBackstops},
 	}
 

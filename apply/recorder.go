@@ -14,6 +14,8 @@ type recorder struct {
 	mu    netutil.Mutex
 	state *rollout.State
 	save  func(context.Context, rollout.Record) error
+
+	announceDrains func(context.Context, []string)
 }
 
 // use calls a function with the state. It saves nothing.
@@ -52,5 +54,6 @@ func (r *recorder) MayReplace(group topology.Ref, instance string) condition.Con
 
 // RecordDrain implements [node.Rollout].
 func (r *recorder) RecordDrain(ctx context.Context, instance string) error {
+	r.announceDrains(ctx, []string{instance})
 	return r.Update(ctx, func(s *rollout.State) { s.RecordDrain(instance) })
 }

@@ -185,6 +185,7 @@ func (e *executor) prepareDrains(ctx context.Context, remove action.RemoveWorker
 		return err
 	}
 
+	e.in.AnnounceDrains(ctx, ids)
 	return e.recorder.Update(ctx, func(s *rollout.State) {
 		for _, id := range ids {
 			s.RecordWorkerDrain(e.in.Cluster, remove, e.in.Kubernetes.Nodes.ByInstance[id])

@@ -36,8 +36,8 @@ func (c *controller) scheduleNext(managed *managedCluster, cluster string, resul
 		c.cfg.Schedule.RequeueAt(cluster, next.RequeueAt)
 	}
 
-	// During a freeze, a load balancer that the change has left short would otherwise look well until the next drift check.
-	if due := result.Report.Rollout.TargetsDue; !due.IsZero() {
+	// The commit would otherwise get its result only at the next drift check.
+	if due := result.Watch.Due; !due.IsZero() {
 		c.cfg.Schedule.RequeueNoLaterThan(cluster, due)
 	}
 }

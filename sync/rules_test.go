@@ -573,7 +573,7 @@ func (b *fakeAWS) Applier(_ context.Context, c desired.Cluster, _ string, _ *lea
 	return b.cluster(c.Name), nil
 }
 
-func (b *fakeAWS) EvaluateChecks(context.Context, desired.Cluster, []rules.Check) []rollout.CheckResult {
+func (b *fakeAWS) EvaluateChecks(context.Context, desired.Cluster, []rules.Check) []actual.CheckResult {
 	return nil
 }
 

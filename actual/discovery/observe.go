@@ -170,6 +170,7 @@ func (o *discovery) collectFacts() actual.Facts {
 		FreeAddresses:        map[topology.Ref]int{},
 		NetworkLoadBalancers: len(o.loadBalancers.found),
 		ServiceTargetGroups:  o.collectServiceTargetGroups(),
+		TargetGroups:         o.collectTargetGroups(),
 		DefaultRoutes:        o.collectDefaultRoutes(),
 		API:                  o.apiEndpoint(),
 		Marks:                map[topology.Ref]groupstatus.Marks{},

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
@@ -136,13 +137,25 @@ func (r AWSReader) WorkerBalancers(ctx context.Context, state actual.State) []ac
 	for _, group := range state.Facts.ServiceTargetGroups {
 		balancers = append(balancers, actual.Balancer{Ref: topology.Given(group.ARN), ID: group.ARN, TargetsPods: group.TargetsPods})
 	}
+	for i, balancer := range balancers {
+		balancers[i].BalancerSettings = state.Facts.TargetGroups[balancer.ID]
+	}
 
 	pages := classicelb.NewDescribeLoadBalancersPaginator(r.Clients.ClassicELB, &classicelb.DescribeLoadBalancersInput{PageSize: page400})
 	classics, listErr := awsapi.CollectPages(ctx, pages, func(p *classicelb.DescribeLoadBalancersOutput) []classictypes.LoadBalancerDescription {
 		return p.LoadBalancerDescriptions
 	})
-	balancers = addClassicELBs(balancers, classics, state)
+	balancers = r.ReadBalancers(ctx, addClassicELBs(balancers, classics, state))
 
+	if listErr != nil {
+		err := fmt.Errorf("list the region's Classic load balancers: %w", listErr)
+		balancers = append(balancers, actual.Balancer{Ref: topology.Given("classic"), Err: err})
+	}
+	return balancers
+}
+
+// ReadBalancers fills in the targets of load balancers whose IDs are known, and returns them.
+func (r AWSReader) ReadBalancers(ctx context.Context, balancers []actual.Balancer) []actual.Balancer {
 	var reads errgroup.Group
 	reads.SetLimit(maxBalancerReads)
 	for i := range balancers {
@@ -153,11 +166,6 @@ func (r AWSReader) WorkerBalancers(ctx context.Context, state actual.State) []ac
 		})
 	}
 	_ = reads.Wait() // each balancer has its own error
-
-	if listErr != nil {
-		err := fmt.Errorf("list the region's Classic load balancers: %w", listErr)
-		balancers = append(balancers, actual.Balancer{Ref: topology.Given("classic"), Err: err})
-	}
 	return balancers
 }
 
@@ -184,7 +192,7 @@ func ListAttachedBalancers(state actual.State) (balancers []actual.Balancer) {
 	return balancers
 }
 
-// addClassicELBs adds the Classic load balancers that have one of the cluster's workers, and gives all Classic ones their ports.
+// addClassicELBs adds the Classic load balancers that have one of the cluster's workers, and gives all Classic ones their ports and settings.
 func addClassicELBs(balancers []actual.Balancer, classics []classictypes.LoadBalancerDescription, state actual.State) []actual.Balancer {
 	isWorker := map[string]bool{}
 	for _, instance := range state.Instances {
@@ -197,12 +205,18 @@ func addClassicELBs(balancers []actual.Balancer, classics []classictypes.LoadBal
 			ports = append(ports, int(aws.ToInt32(valueOrZero(description.Listener).InstancePort)))
 		}
 
+		check := valueOrZero(classic.HealthCheck)
+		settings := actual.BalancerSettings{
+			NoticeTime: computeNoticeTime(check.Interval, check.UnhealthyThreshold, check.Timeout),
+			Zones:      classic.AvailabilityZones,
+		}
+
 		name := aws.ToString(classic.LoadBalancerName)
 		hasWorker := slices.ContainsFunc(classic.Instances, func(i classictypes.Instance) bool { return isWorker[aws.ToString(i.InstanceId)] })
 		if i := slices.IndexFunc(balancers, func(b actual.Balancer) bool { return b.ID == name }); i >= 0 {
-			balancers[i].Ports = ports
+			balancers[i].Ports, balancers[i].BalancerSettings = ports, settings
 		} else if hasWorker {
-			balancers = append(balancers, actual.Balancer{Ref: topology.Given(name), ID: name, Ports: ports})
+			balancers = append(balancers, actual.Balancer{Ref: topology.Given(name), ID: name, Ports: ports, BalancerSettings: settings})
 		}
 	}
 	return balancers
@@ -217,9 +231,47 @@ func (r AWSReader) readTargets(ctx context.Context, balancer *actual.Balancer) (
 	}
 
 	if awscall.IsNotFound(err) {
+		balancer.IsDeleted = true
 		return nil
 	}
 	return err
+}
+
+// computeNoticeTime returns [actual.BalancerSettings.NoticeTime]. A target may begin to fail just after a check, and the last of the
+// checks that must fail may wait for its timeout.
+func computeNoticeTime(interval, threshold, timeout *int32) time.Duration {
+	return time.Duration(aws.ToInt32(interval)*aws.ToInt32(threshold)+aws.ToInt32(timeout)) * time.Second
+}
+
+// collectTargetGroups returns [actual.Facts.TargetGroups].
+func (o *discovery) collectTargetGroups() map[string]actual.BalancerSettings {
+	zones := map[string][]string{} // by load balancer
+	for _, balancer := range o.loadBalancers.found {
+		arn := aws.ToString(balancer.LoadBalancerArn)
+		for _, zone := range balancer.AvailabilityZones {
+			zones[arn] = append(zones[arn], aws.ToString(zone.ZoneName))
+		}
+	}
+
+	all := map[string]actual.BalancerSettings{}
+	for _, group := range o.targetGroups.found {
+		if !o.hasInstanceIn(aws.ToString(group.VpcId)) {
+			continue
+		}
+
+		settings := actual.BalancerSettings{
+			NoticeTime: computeNoticeTime(group.HealthCheckIntervalSeconds, group.UnhealthyThresholdCount, group.HealthCheckTimeoutSeconds),
+		}
+		for _, arn := range group.LoadBalancerArns {
+			settings.Zones = append(settings.Zones, zones[arn]...)
+		}
+		all[aws.ToString(group.TargetGroupArn)] = settings
+	}
+	return all
+}
+
+func (o *discovery) hasInstanceIn(vpc string) bool {
+	return slices.ContainsFunc(o.ec2Instances, func(instance ec2types.Instance) bool { return aws.ToString(instance.VpcId) == vpc })
 }
 
 // collectServiceTargetGroups returns [actual.Facts.ServiceTargetGroups]. Tags rule none out: a TargetGroupBinding of the AWS Load
@@ -233,9 +285,8 @@ func (o *discovery) collectServiceTargetGroups() (groups []actual.ServiceTargetG
 		}
 
 		arn := aws.ToString(group.TargetGroupArn)
-		isInVPC := slices.ContainsFunc(o.ec2Instances, func(i ec2types.Instance) bool { return aws.ToString(i.VpcId) == aws.ToString(group.VpcId) })
 		isAttached := slices.ContainsFunc(o.groups.found, func(g asgtypes.AutoScalingGroup) bool { return slices.Contains(g.TargetGroupARNs, arn) })
-		if isInVPC && !isAttached {
+		if o.hasInstanceIn(aws.ToString(group.VpcId)) && !isAttached {
 			tags := o.loadBalancers.tags[arn]
 			isTagged := cmp.Or(tags[topology.TagCluster], tags[tagControllerCluster]) == o.scope.Cluster
 			groups = append(groups, actual.ServiceTargetGroup{ARN: arn, TargetsPods: targetsPods, IsTagged: isTagged})

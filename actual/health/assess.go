@@ -74,7 +74,6 @@ func assess(observed evidence, previous Report) Report {
 		a.checkWorkers()
 		a.checkSystemPods()
 		a.checkWorkloads()
-		a.checkEvictions()
 		a.checkJoins()
 	}
 
@@ -84,12 +83,7 @@ func assess(observed evidence, previous Report) Report {
 		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
 	}
 	a.checkEtcdVersion()
-	if observed.FailingCheck.IsSet() {
-		a.addFinding(Degraded, observed.FailingCheck)
-	}
-	if observed.MissingTargets.IsSet() {
-		a.addFinding(Degraded, observed.MissingTargets)
-	}
+	a.addOutcome()
 
 	if hasDowntime && a.overallState() != Healthy {
 		return a.reportDowntime()
@@ -119,6 +113,21 @@ type assessment struct {
 	shortSince   map[topology.Ref]time.Time
 	failedJoins  FailedJoinsByGroup
 	joinAttempts map[topology.Ref]joinAttempt
+}
+
+// addOutcome adds what the watch has found, except for the workloads that are reported as system pods already.
+func (a *assessment) addOutcome() {
+	isReported := a.listDegradedSubjects()
+	for _, finding := range a.Outcome.Findings {
+		if !isReported[finding.About] {
+			a.addFinding(Degraded, finding)
+		}
+	}
+	for _, finding := range a.Outcome.Pending {
+		if !isReported[finding.About] {
+			a.addPending(finding)
+		}
+	}
 }
 
 // reportDowntime returns the report for a cluster that is down on purpose.

@@ -145,15 +145,18 @@ func hasUnresponsiveMember(n nodeEvidence) bool { return n.UnresponsiveInEtcd !=
 // suggestCommand returns the command that shows why a node does not work.
 func (n nodeEvidence) suggestCommand() condition.Long {
 	if len(n.Faults) > 0 && n.Faults[0].Is(condition.VolumeMissing) {
-		return runFirst("quorate plan")
+		return RunFirst("quorate plan")
 	}
 	if n.Instance == "" {
-		return runFirst("aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + n.Group.Name)
+		return RunFirst("aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + n.Group.Name)
 	}
-	return runFirst("aws ec2 get-console-output --latest --output text --instance-id " + n.Instance)
+	return RunFirst("aws ec2 get-console-output --latest --output text --instance-id " + n.Instance)
 }
 
-// runFirst returns the start of a remedy. A commit status has no room for it.
-func runFirst(command string) condition.Long {
+// RunFirst returns the start of a remedy, or nothing without a command. A commit status has no room for it.
+func RunFirst(command string) condition.Long {
+	if command == "" {
+		return condition.Long{}
+	}
 	return condition.Long{Whole: "run " + command + "; then "}
 }

@@ -161,7 +161,7 @@ func (a *assessment) checkEtcd() {
 		case etcd.LostVolumes > 0 && !etcd.HasLeader:
 			why := printable.Count(etcd.LostVolumes, "volume is", "volumes are") + " deleted, so only a restore helps"
 			cluster := a.Groups[0].Tags[topology.TagCluster]
-			a.addQuorumLoss(etcd, why, runFirst("quorate backups --cluster "+cluster))
+			a.addQuorumLoss(etcd, why, RunFirst("quorate backups --cluster "+cluster))
 		case etcd.hasLostQuorum():
 			suspect := a.findSuspect()
 			a.addQuorumLoss(etcd, a.explainQuorumLoss(etcd)+a.noteAge(suspect), suspect.suggestCommand())

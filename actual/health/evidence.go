@@ -15,7 +15,7 @@ import (
 
 // evidence is the state of a cluster according to AWS, etcd and Kubernetes, together with what Quorate is doing to it.
 type evidence struct {
-	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical and the evicted pods are assessed.
+	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical pods are assessed.
 	Cluster
 	// Groups are the observed Auto Scaling groups.
 	Groups []topology.AutoScalingGroup
@@ -23,8 +23,6 @@ type evidence struct {
 	Desired map[topology.Ref]int
 	// LaunchedVersions has the number of the launch template version that each group launches.
 	LaunchedVersions map[topology.Ref]string
-	// Replicas has the number of pods that each Deployment and StatefulSet wants. It may be nil unless one is in Unrecovered.
-	Replicas map[string]int
 	// Workloads are the controllers of the system-critical pods.
 	Workloads []kube.Workload
 	// ControlPlane is empty if there is none, or if it was not observed for lack of credentials.
@@ -60,14 +58,12 @@ type Settings struct {
 	EtcdVersion string
 	// CanProbeEtcd is set if Quorate has a client certificate for etcd.
 	CanProbeEtcd bool
-	// FailingCheck describes a user's own health check, from quorate.yaml, that passed before the latest rollout, and fails now.
-	FailingCheck condition.Condition
-	// MissingTargets describes a load balancer that a change has left short of healthy targets, as of the last reconcile.
-	MissingTargets condition.Condition
-	// Unrecovered are the workloads that lacked pods after a drain when the rollout was last tracked.
-	Unrecovered Evictions
-	Intent      Intent
+	Outcome      Outcome
+	Intent       Intent
 }
+
+// An Outcome has the load balancers, evicted workloads and checks that have less than before a write. Package watch finds them.
+type Outcome struct{ Findings, Pending []condition.Condition }
 
 // Intent describes the changes that Quorate is deliberately making to a cluster.
 type Intent struct {
@@ -111,7 +107,6 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 		Groups:             topology.Of[topology.AutoScalingGroup](seen.Topology),
 		Desired:            seen.Facts.Desired,
 		LaunchedVersions:   seen.Facts.LaunchedVersions,
-		Replicas:           kubernetes.Replicas,
 		Workloads:          kubernetes.Workloads,
 		NoKubernetesAccess: !kubernetes.Nodes.HasAccess,
 		NoEtcdAccess:       true,

@@ -79,7 +79,7 @@ func (a *assessment) checkJoins() {
 			finding := condition.Of(condition.NodesNeverJoin,
 				"group", group.ref.Name,
 				"count", failed.Count,
-				"first", runFirst("aws ec2 get-console-output --output text --instance-id "+failed.Instance),
+				"first", RunFirst("aws ec2 get-console-output --output text --instance-id "+failed.Instance),
 			)
 			a.addFinding(Degraded, finding.WithSubject(group.ref))
 		}

@@ -139,12 +139,19 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 	if left >= needed {
 		return condition.Condition{}
 	}
+	if unconfirmed := r.checkZonesOf(balancer); unconfirmed.IsSet() && r.hasUnusedTarget(balancer) {
+		return unconfirmed
+	}
 
 	why := fmt.Sprintf("needs %d healthy targets and would have %d", needed, left)
 	if unhealthy != "" && !balancer.FollowsPods() {
 		why += fmt.Sprintf("; %s is %s", unhealthy, balancer.Targets[unhealthy])
 	}
 	return wait(why)
+}
+
+func (r request) hasUnusedTarget(balancer Balancer) bool {
+	return slices.Contains(slices.Collect(maps.Values(balancer.Targets)), actual.TargetUnused)
 }
 
 // mayRecover reports whether a target has served during the change, and only fails its check just now. A restart of the ingress does

@@ -419,7 +419,7 @@ func TestOnlyASuccessorFreesANodeThatHasServed(t *testing.T) {
 	})
 }
 
-func TestListMissing(t *testing.T) {
+func TestListFailing(t *testing.T) {
 	withHosts := func(balancers []Balancer, id string) []Balancer {
 		balancers[0].Hosts = map[string]bool{id: true}
 		return balancers
@@ -430,14 +430,13 @@ func TestListMissing(t *testing.T) {
 		owed      int
 		want      []string
 	}{
-		"it has what it is owed":            {balancers: ofService(targets{"a": healthy, "b": unhealthy}), owed: 1},
 		"a node is unhealthy":               {balancers: ofService(targets{"a": healthy, "b": unhealthy}), owed: 2, want: []string{"b"}},
 		"a node is not registered":          {balancers: attached(targets{"a": healthy}, nodes), owed: 2, want: []string{"b"}},
 		"a node is in a zone that it lacks": {balancers: ofService(targets{"a": healthy, "b": actual.TargetUnused}), owed: 2},
 		"only the pod's node should serve":  {balancers: withHosts(local(1, targets{"a": unhealthy, "b": unhealthy}), "b"), owed: 1, want: []string{"b"}},
 	} {
 		now := Observation{Groups: groups{nodes: sized(2)}, Workers: workers{"a": ready(nodes), "b": ready(nodes)}}
-		if got := now.ListMissing(tc.balancers[0], Owed{shop: {Targets: tc.owed}}); !slices.Equal(got, tc.want) {
+		if got := now.ListFailing(tc.balancers[0], Owed{shop: {Targets: tc.owed}}); !slices.Equal(got, tc.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
 	}

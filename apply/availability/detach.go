@@ -6,6 +6,8 @@ import (
 
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -66,6 +68,29 @@ func (now Observation) checkEmptying(balancer Balancer) condition.Condition {
 		return condition.Of(condition.LeftToNext, "why", "load balancer "+balancer.Name()+" has got a healthy target since the plan was made")
 	}
 	return condition.Of(condition.BalancersEmptied, "balancers", balancer.Name(), "confirm", now.Emptying.Value)
+}
+
+// checkZonesOf returns a wait until a user has agreed that the plan moves workers to zones which a load balancer lacks.
+func (now Observation) checkZonesOf(balancer Balancer) condition.Condition {
+	zones := now.LosingBalancers[balancer.Name()]
+	if len(zones) == 0 || now.Emptying.Confirmed {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.BalancerLacksZone, "balancer", balancer.Name(), "zones", printable.List(zones), "confirm", now.Emptying.Value)
+}
+
+// ListMissingZones returns the zones that a load balancer with healthy targets lacks, and in which the plan wants workers for it.
+func (now Observation) ListMissingZones(balancer Balancer, want topology.Topology) (zones []string) {
+	if len(balancer.Zones) == 0 || len(now.countHealthy(balancer)) == 0 {
+		return nil
+	}
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		if now.keeps(group.Ref(), balancer) && now.Groups[group.Ref()].Wanted > 0 {
+			zones = lists.Union(zones, lists.Subtract(group.Zones, balancer.Zones))
+		}
+	}
+	return zones
 }
 
 // KeepsNodes reports whether a load balancer can have a target once the plan is applied.

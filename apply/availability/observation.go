@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -20,8 +19,9 @@ type Observation struct {
 	Workers map[string]Worker
 	// Balancers leaves out those in quorate.dev/ignore-health.
 	Balancers []Balancer
-	// Emptying is [input.Target.Emptying].
-	Emptying confirm.Request
+	// Emptying and LosingBalancers are those of [input.Target].
+	Emptying        confirm.Request
+	LosingBalancers map[string][]string
 }
 
 // A Group is an Auto Scaling group or a node pool.
@@ -74,7 +74,12 @@ func IgnoreAs(balancer actual.Balancer) string { return "load-balancer/" + balan
 
 // Observe extracts the gate's observation from that of a reconcile.
 func Observe(in input.Cluster) Observation {
-	now := Observation{Groups: map[topology.Ref]Group{}, Workers: map[string]Worker{}, Emptying: in.Emptying}
+	now := Observation{
+		Groups:          map[topology.Ref]Group{},
+		Workers:         map[string]Worker{},
+		Emptying:        in.Emptying,
+		LosingBalancers: in.LosingBalancers,
+	}
 	for _, instance := range in.Instances {
 		if !instance.IsGone() && !instance.IsInWarmPool() {
 			now.Workers[instance.ID] = observeWorker(in, instance)
@@ -166,23 +171,12 @@ func observePool(in input.Cluster, ref topology.Ref) Group {
 	return group
 }
 
-// observeBalancer finds the pods that a load balancer reaches only on their own nodes: through a Service with externalTrafficPolicy:
-// Local, or at a hostPort. Those of a DaemonSet do not count, because a new node gets one without a drain.
+// observeBalancer finds the pods that a load balancer reaches only on their own nodes.
 func observeBalancer(seen actual.Kubernetes, balancer actual.Balancer) Balancer {
-	isTargetPort := func(port int) bool { return slices.Contains(balancer.Ports, port) }
-	services := slices.DeleteFunc(slices.Clone(seen.LocalServices), func(service kube.Service) bool {
-		return !slices.ContainsFunc(service.NodePorts, isTargetPort)
-	})
-
 	pods := map[string]int{} // by workload
 	nodes := map[string]bool{}
 	ready := 0
-	for _, pod := range seen.Pods {
-		isSelected := slices.ContainsFunc(services, func(service kube.Service) bool { return service.Selects(pod) })
-		if !isSelected && !slices.ContainsFunc(pod.HostPorts, isTargetPort) {
-			continue
-		}
-
+	for _, pod := range seen.ListLocalPods(balancer) {
 		pods[pod.Workload]++
 		if pod.Ready {
 			ready++

@@ -114,8 +114,12 @@ func (now Observation) countOwed(balancer Balancer, owed Owed) int {
 	// If all of those go, the others must take over.
 	wanted = cmp.Or(wanted, others)
 
+	if now.checkZonesOf(balancer).IsSet() {
+		return min(entry.Targets, wanted)
+	}
+
 	// Auto Scaling chooses the zone of a surge. If the load balancer is not in that zone, the node can never stand in for an old one, and
-	// would keep all of them in service. So it is not among those that are wanted, unless it is the last.
+	// would keep all of them in service. So it is not among those that are wanted, unless it is the last. The watch judges where that ends.
 	usable := wanted
 	for id, worker := range now.Workers {
 		if worker.IsAvailable() && now.Groups[worker.Group].Wanted > 0 && balancer.Targets[id] == actual.TargetUnused {
@@ -138,17 +142,6 @@ func (now Observation) keeps(ref topology.Ref, balancer Balancer) bool {
 	return staysAttached || slices.ContainsFunc(group.Balancers, isSame)
 }
 
-// IsShort reports whether a load balancer has fewer healthy targets than it is owed. Those on cordoned nodes do not count.
-func (now Observation) IsShort(balancer Balancer, owed Owed) bool {
-	healthy := 0
-	for id, worker := range now.Workers {
-		if !worker.Draining {
-			healthy += balancer.CountHealthy(id)
-		}
-	}
-	return healthy < now.countOwed(balancer, owed)
-}
-
 // ListFailing returns the IDs of the workers that should be healthy in a load balancer, and are not.
 func (now Observation) ListFailing(balancer Balancer, owed Owed) (ids []string) {
 	for id, worker := range now.Workers {
@@ -166,14 +159,6 @@ func (now Observation) ListFailing(balancer Balancer, owed Owed) (ids []string) 
 
 	slices.Sort(ids)
 	return ids
-}
-
-// ListMissing is [Observation.ListFailing] for a load balancer that is short. It returns none while that has all that it is owed.
-func (now Observation) ListMissing(balancer Balancer, owed Owed) []string {
-	if !now.IsShort(balancer, owed) {
-		return nil
-	}
-	return now.ListFailing(balancer, owed)
 }
 
 // ListServing returns the groups whose nodes should be healthy in a load balancer: those that have a healthy target. If it has fewer

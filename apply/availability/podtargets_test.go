@@ -77,8 +77,8 @@ func TestAPodServesOnceItsTargetIsHealthy(t *testing.T) {
 		if got := Allow(now, owed, c.leaving); got.IsSet() != (c.want != "") || !strings.Contains(got.String(), c.want) {
 			t.Errorf("%s: Allow() = %q, want %q", name, got, c.want)
 		}
-		if got := now.ListMissing(now.Balancers[0], owed); !slices.Equal(got, c.missing) {
-			t.Errorf("%s: ListMissing() = %v, want %v", name, got, c.missing)
+		if got := now.ListFailing(now.Balancers[0], owed); !slices.Equal(got, c.missing) {
+			t.Errorf("%s: ListFailing() = %v, want %v", name, got, c.missing)
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package eviction keeps the ledger of the workloads that drains have evicted: how many pods each must get back, which of its pods the
-// drains answer for, and how many more may leave now. Rollouts, rollbacks, scale-downs and the cluster's health all read it.
+// drains answer for, and how many more may leave now. Rollouts, rollbacks and scale-downs all read it.
 //
 // The package does no I/O. See docs/concepts/rolling-updates.md#health-checks.
 //
@@ -9,7 +9,6 @@
 package eviction
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -41,35 +40,13 @@ type Entry struct {
 
 	// Moved is the most ready pods that it has had outside the nodes that are draining.
 	Moved int `json:"moved,omitempty"`
-	// Damage is set while it lacks pods. It outlasts the rollout.
-	Damage health.Eviction `json:"damage,omitzero"`
 }
 
 // IsAwaited reports whether the workload has yet to recover from a drain, whatever the reason for that.
-func (e Entry) IsAwaited() bool { return e.Moving || e.ReadyAtRemoval > 0 || e.Damage.Ready > 0 }
+func (e Entry) IsAwaited() bool { return e.Moving || e.ReadyAtRemoval > 0 }
 
 // Entries is keyed by NAMESPACE/KIND/NAME.
 type Entries map[string]Entry
-
-// FromDamage returns the entries that have nothing but the given damage.
-func FromDamage(damage health.Evictions) Entries {
-	entries := Entries{}
-	for id, each := range damage {
-		entries[id] = Entry{Damage: each}
-	}
-	return entries
-}
-
-// Damage returns the workloads that lack pods, for the cluster's health.
-func (all Entries) Damage() health.Evictions {
-	damage := health.Evictions{}
-	for id, entry := range all {
-		if entry.Damage.Ready > 0 {
-			damage[id] = entry.Damage
-		}
-	}
-	return damage
-}
 
 // Has reports whether any entry matches.
 func (all Entries) Has(matches func(Entry) bool) bool {
@@ -94,6 +71,10 @@ type Observation struct {
 	Nodes map[string]Node
 	// Ignored has the subjects that quorate.dev/ignore-health lists.
 	Ignored []string
+	// Best has the most ready pods that each workload has had, also before this rollout, if the watch knows that.
+	Best map[string]int
+	// Revisions has those that each workload had when it was evicted, if the watch knows that.
+	Revisions map[string][]string
 	// IsIncomplete is set if the entries may lack earlier drains.
 	IsIncomplete bool
 }
@@ -180,9 +161,6 @@ func (l *Ledger) RecordDrain(id string, isOnSchedule bool) {
 	if isOnSchedule {
 		entry.Moved = 0
 	}
-	if isOnSchedule && l.entries[id].Moving {
-		entry.Damage = health.Eviction{}
-	}
 	l.entries[id] = entry
 }
 
@@ -224,9 +202,6 @@ func (l *Ledger) Advance(hasExtraNodes bool) (moved map[string]bool) {
 			moved[id] = count > entry.Moved
 			entry.Moved = max(entry.Moved, count)
 			entry.ReadyBefore = l.findOldestAwaited(id)
-		}
-		if moved[id] && !entry.Damage.IsOverdue(l.At) {
-			entry.Damage.Since = l.At
 		}
 		l.entries[id] = entry
 	}
@@ -274,15 +249,9 @@ func (l *Ledger) countMoved(pods health.Workload) (count int) {
 type Wait struct {
 	// IsWatched is set while the rollout validates it, and IsRemoved while a removal has a drain with its pods.
 	IsWatched, IsRemoved bool
-	// AcceptsPending is set if a user has agreed that its pods may find no node.
-	AcceptsPending bool
-	// Since and Limit are the time that it has to recover.
-	Since time.Time
-	Limit time.Duration
 }
 
-// CloseRecovered closes the entries of the workloads that have recovered, and records the damage of the others. The time limit of that does
-// not begin again with a commit or a retry: those give a rollout another chance, and give the workload no pod.
+// CloseRecovered closes the entries of the workloads that have recovered.
 func (l *Ledger) CloseRecovered(waitFor func(id string) Wait) {
 	draining := l.WorkloadsOn(func(node kube.Node) bool { return !node.Draining.IsZero() })
 
@@ -296,21 +265,6 @@ func (l *Ledger) CloseRecovered(waitFor func(id string) Wait) {
 		if !wait.IsRemoved && !l.IsShort(id, entry.ReadyAtRemoval) {
 			entry.ReadyAtRemoval = 0
 		}
-
-		damage := health.Eviction{
-			Ready: max(entry.Damage.Ready, entry.ReadyAtRemoval),
-			Since: cmp.Or(entry.Damage.Since, wait.Since, l.At),
-			Limit: max(entry.Damage.Limit, wait.Limit),
-		}
-		if entry.Moving {
-			damage.Ready = max(damage.Ready, entry.Ready)
-		}
-
-		isAccepted := wait.AcceptsPending && l.HasUnscheduledPod(id)
-		if isAccepted || !l.IsShort(id, damage.Ready) {
-			damage = health.Eviction{}
-		}
-		entry.Damage = damage
 
 		if !entry.IsAwaited() {
 			entry.Moved = 0

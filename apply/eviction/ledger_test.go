@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -112,8 +111,7 @@ func TestRecordDrainAndRemoval(t *testing.T) {
 
 	complete := observe(3, ready(2, "old", -60), ready(1, "old", -30))
 	short := observe(3, ready(2, "old", -60), starting(1, "new", 0))
-	damage := health.Eviction{Ready: 3, Since: minute(-5), Limit: limit}
-	damaged := entry{Ready: 3, Moving: true, Moved: 2, Damage: damage}
+	damaged := entry{Ready: 3, Moving: true, Moved: 2}
 	newest := minute(-30)
 
 	checkEntries(t, []entryCase{
@@ -128,7 +126,6 @@ func TestRecordDrainAndRemoval(t *testing.T) {
 		},
 		{"an overlapping drain on schedule gets new time", damaged, short, onSchedule, entry{Ready: 3, Moving: true}},
 		{"a late one does not", damaged, short, late, damaged},
-		{"damage outlasts its rollout", entry{Ready: 3, Damage: damage}, short, onSchedule, entry{Ready: 3, Moving: true, Damage: damage}},
 		{"first removal", entry{Moved: 1}, complete, removal, entry{ReadyAtRemoval: 2, From: newest, ReadyBefore: newest}},
 		{"a removal lowers no debt", entry{ReadyAtRemoval: 3}, short, removal, entry{ReadyAtRemoval: 3}},
 	})
@@ -142,9 +139,7 @@ func TestAdvance(t *testing.T) {
 	crashing := observe(1, edited(ready(1, "new", -1), func(p *kube.Pod) { p.Restarting = true }))
 	baseline := entry{Baseline: new(0)}
 	spread := observe(4, ready(1, "old", -60), failing(1, "old", -60), ready(1, "other", -60), failing(3, "", 0))
-	damagedSince := func(since, moved int) entry {
-		return entry{Moving: true, Moved: moved, ReadyBefore: minute(-1), Damage: health.Eviction{Ready: 2, Since: minute(since), Limit: limit}}
-	}
+	moving := func(moved int) entry { return entry{Moving: true, Moved: moved, ReadyBefore: minute(-1)} }
 
 	checkEntries(t, []entryCase{
 		{"a complete workload loses its baseline", baseline, one, advance, entry{}},
@@ -173,10 +168,8 @@ func TestAdvance(t *testing.T) {
 			observe(4, failing(1, "new", -20), failing(1, "new", -5), failing(1, "new", -3), ready(1, "new", -1)), advance,
 			entry{Moving: true, Moved: 1, ReadyBefore: minute(-5)},
 		},
-		{"progress gives new time", damagedSince(-5, 0), one, advance, damagedSince(0, 1)},
-		{"no progress gives none", damagedSince(-5, 1), one, advance, damagedSince(-5, 1)},
-		{"a setback is not counted", damagedSince(-5, 2), one, advance, damagedSince(-5, 2)},
-		{"progress comes too late", damagedSince(-11, 0), one, advance, damagedSince(-11, 1)},
+		{"a pod has moved", moving(0), one, advance, moving(1)},
+		{"a setback is not counted", moving(2), one, advance, moving(2)},
 	})
 }
 
@@ -185,44 +178,19 @@ func TestCloseRecovered(t *testing.T) {
 		return func(l *eviction.Ledger) { l.CloseRecovered(func(string) eviction.Wait { return wait }) }
 	}
 	idle := closing(eviction.Wait{})
-	watched := closing(eviction.Wait{IsWatched: true, Since: minute(-2), Limit: limit})
-	accepted := closing(eviction.Wait{IsWatched: true, AcceptsPending: true})
+	watched := closing(eviction.Wait{IsWatched: true})
 
 	complete := observe(2, ready(2, "new", -1))
 	short := observe(2, ready(1, "old", -60), failing(1, "new", -1))
-	pending := observe(2, ready(1, "old", -60), failing(1, "", -1))
 	moving := entry{Ready: 2, Moving: true, Moved: 1}
-	movingWith := func(damage health.Eviction) entry { return entry{Ready: 2, Moving: true, Moved: 1, Damage: damage} }
-	damage := health.Eviction{Ready: 2, Since: minute(-8), Limit: limit}
-	newDamage := health.Eviction{Ready: 2, Since: minute(0)}
 
 	checkEntries(t, []entryCase{
-		{"recovered", movingWith(damage), complete, idle, entry{Ready: 2}},
+		{"recovered", moving, complete, idle, entry{Ready: 2}},
 		{"not drained", entry{Ready: 2, Moved: 1}, complete, idle, entry{Ready: 2, Moved: 1}},
 		{"still validated", moving, complete, watched, moving},
 		{"still drained", moving, observe(2, ready(2, "draining", -60)), idle, moving},
-		{"damaged", moving, short, watched, movingWith(health.Eviction{Ready: 2, Since: minute(-2), Limit: limit})},
-		{"a retry gives no new time", movingWith(damage), short, watched, movingWith(damage)},
-		{"damage outlasts the rollout", movingWith(damage), short, idle, entry{Ready: 2, Moved: 1, Damage: damage}},
-		{"pending pods were accepted", movingWith(damage), pending, accepted, moving},
-		{"failing pods were not", movingWith(damage), short, accepted, movingWith(damage)},
 		{"a removal is over", entry{ReadyAtRemoval: 2}, complete, idle, entry{}},
 		{"a removal goes on", entry{ReadyAtRemoval: 2}, complete, closing(eviction.Wait{IsRemoved: true}), entry{ReadyAtRemoval: 2}},
-		{"a removal was abandoned", entry{ReadyAtRemoval: 2}, short, idle, entry{ReadyAtRemoval: 2, Damage: newDamage}},
+		{"a removal was abandoned", entry{ReadyAtRemoval: 2}, short, idle, entry{ReadyAtRemoval: 2}},
 	})
-}
-
-func TestOnlyDamageOutlastsTheEntries(t *testing.T) {
-	damage := health.Evictions{web: {Ready: 2, Since: minute(-8), Limit: limit}}
-	entries := eviction.FromDamage(damage)
-	entries["shop/Deployment/cart"] = entry{Ready: 2}
-	if diff := cmp.Diff(damage, entries.Damage()); diff != "" {
-		t.Errorf("Damage() (-want +got):\n%s", diff)
-	}
-
-	ledger := eviction.Open(entries, observe(2, ready(2, "new", -1)))
-	ledger.CloseRecovered(func(string) eviction.Wait { return eviction.Wait{} })
-	if _, kept := entries[web]; kept {
-		t.Error("the entry of a recovered workload is kept, although it is empty")
-	}
 }

@@ -118,8 +118,13 @@ func (l *Ledger) ListFailingSuccessors(id string) []kube.Pod {
 	return slices.Concat(awaited, relapsed)
 }
 
-// isOfUnprovenRevision reports whether a Deployment runs only on pods of other revisions. A successor has the revision of a pod that ran.
+// isOfUnprovenRevision reports whether a pod has a revision that its workload was not evicted with, or does not run on now. A successor
+// has the revision of a pod that ran.
 func (l *Ledger) isOfUnprovenRevision(pod kube.Pod) bool {
+	if evicted := l.Revisions[pod.Workload]; len(evicted) > 0 && !slices.Contains(evicted, pod.Revision) {
+		return true
+	}
+
 	ready := l.Workloads[pod.Workload].Ready
 	return len(ready) > 0 && !slices.ContainsFunc(ready, func(other kube.Pod) bool { return other.Revision == pod.Revision })
 }

@@ -56,7 +56,7 @@ func (l *Ledger) isLastReplica(pod kube.Pod) bool {
 	entry := l.entries[id]
 
 	// A workload that has lost its other pods during the rollout keeps its last one, whatever the cause.
-	before := max(entry.Ready, entry.ReadyAtRemoval, entry.Damage.Ready)
+	before := max(entry.Ready, entry.ReadyAtRemoval, l.Best[id])
 	hadOtherPods := before > 1 || entry.WaveSize > 0 || l.IsIncomplete
 
 	isReplicated := hadOtherPods && l.Workloads[id].Wanted > 1

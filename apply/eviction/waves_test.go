@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -26,6 +25,8 @@ func TestClaim(t *testing.T) {
 	fix.IsYetToFix = func(node eviction.Node) bool { return node.IsNew }
 
 	lastOfTwo := observe(2, ready(1, "old", -60), failing(1, "new", -1))
+	watched := lastOfTwo
+	watched.Best = map[string]int{web: 2}
 	lostRecord := lastOfTwo
 	lostRecord.IsIncomplete = true
 	eight := observe(8, ready(3, "old", -60), ready(5, "other", -60))
@@ -43,7 +44,7 @@ func TestClaim(t *testing.T) {
 	}{
 		{"the last of two", drained(2, true), lastOfTwo, drain, "shop/0", ""},
 		{"the last after a removal", entry{ReadyAtRemoval: 2}, lastOfTwo, drain, "shop/0", ""},
-		{"the last after an earlier rollout", entry{Damage: health.Eviction{Ready: 2}}, lastOfTwo, drain, "shop/0", ""},
+		{"the last after an earlier rollout", entry{}, watched, drain, "shop/0", ""},
 		{"the last for another cause", entry{WaveSize: 1}, lastOfTwo, drain, "shop/0", ""},
 		{"the last without a record", entry{}, lostRecord, drain, "shop/0", ""},
 		{"it never had another", drained(1, true), lastOfTwo, drain, "", ""},

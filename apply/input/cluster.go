@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/actual/watch"
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/diff"
@@ -25,6 +26,8 @@ type Cluster struct {
 	actual.Observation
 	// Health is that of the observed control plane. It is nil if there is none.
 	Health *health.ControlPlane
+	// Watch is what the watch says about the observation.
+	Watch watch.Result
 	// OutageSince is when earlier reconciles began to see a [health.Outage]. It is zero if the last one saw none.
 	OutageSince time.Time
 
@@ -145,10 +148,14 @@ type Target struct {
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// SurgeRoom has, for each group with a slow start, how many more instances the quotas and the subnets can spare for it.
 	SurgeRoom map[topology.Ref]int
-	// Emptying is the confirmation for the load balancers that the plan leaves without a target. It is zero if there are none.
-	Emptying confirm.Request
+	// Emptying is the confirmation for the load balancers that the plan takes targets from for good. It is zero if there are none.
+	// LosingBalancers has their names, each with the zones that it lacks, or with none if it loses all its groups.
+	Emptying        confirm.Request
+	LosingBalancers map[string][]string
 	// StrandsWorkloads is set if a user has confirmed that the new node labels leave a workload without a node.
 	StrandsWorkloads bool
+	// StrandsVolumes is the same for the last worker of a zone in which pods have volumes.
+	StrandsVolumes bool
 	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.
 	EndedHalts map[topology.Ref]groupstatus.Halt
 }

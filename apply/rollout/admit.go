@@ -40,7 +40,22 @@ func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.C
 	if instance.isFromEarlierCommit && seen.subjects.has(func(each subject) bool { return each.isFailing }) {
 		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
 	}
+	if wait := seen.checkDamage(group); wait.IsSet() && !instance.isFromEarlierCommit && !seen.isReverted(group) {
+		return wait
+	}
 	return condition.First(seen.checkOtherGroups(group), s.Record.checkCanary(seen, group, id, drains))
+}
+
+// checkDamage returns a wait if the watch has found damage that began during a group's attempt. Damage that is older does not stop the
+// attempt, which may be its fix.
+func (a *assessment) checkDamage(group trackedGroup) condition.Condition {
+	attempt, isKnown := a.record.Attempts[group.Ref]
+	for _, damage := range a.in.Watch.Damage {
+		if isKnown && damage.Since.After(attempt.Since) {
+			return condition.Of(condition.HealthRegressed, "why", damage.Args["why"], "id", damage.About).WithSince(damage.Since)
+		}
+	}
+	return condition.Condition{}
 }
 
 // checkFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
@@ -116,8 +131,6 @@ func (a *assessment) listBlockers(instance subject, drains bool) []condition.Con
 			return false // an unready instance does not block its own replacement
 		case mayOverlap && strings.HasPrefix(other.id, evictedPrefix) && other.isOnSchedule():
 			return false // waves and disruption budgets set the pace of a workload that is only moving
-		case strings.HasPrefix(other.id, targetPrefix) && !other.isOverdue:
-			return false // the gate sets the pace while a target is only starting
 		case other.role == topology.Worker && other.watch.Problem.Node && isolated:
 			return false // it counts against its group's maxUnavailable
 		case other.isUnchanged && isolated:

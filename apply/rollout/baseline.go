@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/topology"
@@ -44,7 +45,7 @@ func newBaseline(instances []topology.Instance, groups []trackedGroup) Baseline 
 
 // recordFailures fills in Failing. If Kubernetes was down when the rollout began, new instances may exist by now. Their
 // failures are caused by the rollout, so they are left out.
-func (b *Baseline) recordFailures(cluster health.Cluster, checks []CheckResult) {
+func (b *Baseline) recordFailures(cluster health.Cluster, checks []actual.CheckResult) {
 	b.Observed = true
 	b.Failing = map[string]int{}
 
@@ -57,8 +58,8 @@ func (b *Baseline) recordFailures(cluster health.Cluster, checks []CheckResult) 
 	b.recordPodFailures(cluster)
 
 	for _, check := range checks {
-		if check.State == CheckFailing {
-			b.Failing[check.id()] = 1
+		if check.State == actual.CheckFailing {
+			b.Failing[checkPrefix+check.Name] = 1
 		}
 	}
 }
@@ -95,7 +96,7 @@ func (b *Baseline) recordPodFailures(cluster health.Cluster) {
 //
 // Say that an alarm fires for a minute just when the commit arrives. If that excused it for the whole rollout, the change could break
 // what the alarm watches, and still be a success.
-func (b *Baseline) endExcuses(cluster health.Cluster, failures []health.Failure, checks []CheckResult, now time.Time) {
+func (b *Baseline) endExcuses(cluster health.Cluster, failures []health.Failure, checks []actual.CheckResult, now time.Time) {
 	if len(b.Failing) == 0 {
 		return
 	}
@@ -126,8 +127,8 @@ func (b *Baseline) endExcuses(cluster health.Cluster, failures []health.Failure,
 	}
 
 	for _, check := range checks {
-		if check.State == CheckPassing {
-			delete(b.Failing, check.id())
+		if check.State == actual.CheckPassing {
+			delete(b.Failing, checkPrefix+check.Name)
 		}
 	}
 }

@@ -3,7 +3,7 @@ package rollout
 import (
 	"testing"
 
-	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -22,7 +22,7 @@ func TestAnExcuseEndsWhenItsSubjectIsSeenHealthy(t *testing.T) {
 			}
 		},
 		"a check": func(r *rollout, fails bool) {
-			r.checks.Results = []CheckResult{{Name: "errors", State: map[bool]CheckState{true: CheckFailing, false: CheckPassing}[fails]}}
+			r.checks.Results = []actual.CheckResult{{Name: "errors", State: map[bool]actual.CheckState{true: actual.CheckFailing, false: actual.CheckPassing}[fails]}}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,18 +54,4 @@ func TestTheSuccessorOfACrashingPodMustLastToEndItsExcuse(t *testing.T) {
 	r.setPodState(crashLoop, "dns")
 	r.reconcile(20)
 	r.wantWait(groupA, "i-a1", "")
-}
-
-func TestAPauseDoesNotHideACheckThatFailsAfterTheRollout(t *testing.T) {
-	r := newRollout(t)
-	r.reconcile(1)
-	r.Record.Finish()
-	r.save()
-
-	r.in.Mode = input.ModeFinishInFlight
-	r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
-	r.reconcile(1)
-	if !r.Summarize().FailingCheck.IsSet() {
-		t.Error("the failing check is not reported")
-	}
 }

@@ -133,21 +133,11 @@ func (e *Evictions) needsReplacementNode(pod kube.Pod, instance topology.Instanc
 	return !hasNewNode
 }
 
-// describeWait says what the rollout and its removals expect of an evicted workload. The longest of their time limits counts.
+// describeWait says what the rollout and its removals expect of an evicted workload.
 func (e *Evictions) describeWait(workload string) eviction.Wait {
-	evicted := e.subjects[evictedPrefix+workload]
-	wait := eviction.Wait{
-		IsWatched:      evicted.watch != nil,
-		AcceptsPending: e.removals.acceptsPendingPods(),
-		Since:          evicted.since,
-		Limit:          longestLimit(e.plan.groups),
-	}
-
+	wait := eviction.Wait{IsWatched: e.subjects[evictedPrefix+workload].watch != nil}
 	for _, drain := range e.record.Removal.Drains {
-		if slices.Contains(drain.Workloads, workload) {
-			wait.IsRemoved = true
-			wait.Limit = max(wait.Limit, drain.Limit)
-		}
+		wait.IsRemoved = wait.IsRemoved || slices.Contains(drain.Workloads, workload)
 	}
 	return wait
 }
@@ -158,6 +148,8 @@ func openLedger(v *view, record *Record) *eviction.Ledger {
 		At:           v.in.At,
 		Nodes:        map[string]eviction.Node{},
 		Ignored:      v.plan.ignored,
+		Best:         v.in.Watch.Best,
+		Revisions:    v.in.Watch.Revisions,
 		IsIncomplete: !record.Active || record.Baseline.Rebuilt,
 	}
 	if !v.in.Kubernetes.OnlySystemPods {

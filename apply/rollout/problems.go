@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/internal/topology"
@@ -51,10 +52,7 @@ func compareWithBaseline(v *view, record *Record, ledger *eviction.Ledger) *comp
 		}
 	}
 
-	if c.record.Active {
-		c.findTargetProblems()
-		c.findMissingTargets()
-	}
+	c.findTargetProblems()
 	for workload, failure := range ledger.ReopenFailing() {
 		c.addProblem(evictedPrefix+workload, newShortfall(workload, failure))
 	}
@@ -84,7 +82,7 @@ func (c *comparison) addProblem(id string, problem Problem) {
 // isTouched reports whether a failure of the instance may be due to the rollout. As in kops, the nodes of other worker groups
 // do not count. actual/health still reports them.
 func (c *comparison) isTouched(instance topology.Instance) bool {
-	if !c.record.Active || c.record.TouchesAll {
+	if c.record.TouchesAll {
 		return true
 	}
 	return instance.Role != topology.Worker || c.record.Touched[instance.Owner()]
@@ -126,28 +124,10 @@ func (c *comparison) findAddonProblems() {
 type Checks struct {
 	// Bake is how long everything must stay healthy after the first node of a role has been replaced.
 	Bake    time.Duration
-	Results []CheckResult
+	Results []actual.CheckResult
+	// AreEvaluated is false if Results is empty because no check was asked.
+	AreEvaluated bool
 }
-
-// A CheckResult is what one check has returned.
-type CheckResult struct {
-	Name  string
-	State CheckState
-	// Message says why the check is failing or unknown.
-	Message string
-}
-
-func (c CheckResult) id() string { return checkPrefix + c.Name }
-
-// A CheckState says whether a check succeeds.
-type CheckState int
-
-// The states of a check. An unknown check blocks a rollout too.
-const (
-	CheckUnknown CheckState = iota
-	CheckPassing
-	CheckFailing
-)
 
 // bakeSubject is the value of quorate.dev/ignore-health that skips the bake time, [Checks.Bake]. It is needed because shortening
 // the bake time in quorate.yaml does not affect a change in progress.
@@ -165,22 +145,22 @@ func (c *comparison) findCheckProblems() {
 	}
 
 	for _, check := range c.checks.Results {
-		if check.State == CheckPassing {
+		if check.State == actual.CheckPassing {
 			continue
 		}
 
 		text := "check " + check.Name + ": " + check.Message
-		failedBefore := c.record.Baseline.Failing[check.id()] > 0
-		if check.State == CheckFailing && failedBefore {
+		failedBefore := c.record.Baseline.Failing[checkPrefix+check.Name] > 0
+		if check.State == actual.CheckFailing && failedBefore {
 			c.warnings = append(c.warnings, text)
 			continue
 		}
 
-		c.addProblem(check.id(), Problem{
+		c.addProblem(checkPrefix+check.Name, Problem{
 			Text:     text,
 			Short:    text,
-			IgnoreAs: check.id(),
-			Unknown:  check.State == CheckUnknown,
+			IgnoreAs: checkPrefix + check.Name,
+			Unknown:  check.State == actual.CheckUnknown,
 		})
 	}
 }

@@ -3,7 +3,6 @@ package rollout
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -33,7 +32,7 @@ func (r Record) NeedsAllPods(in input.Cluster, nodes actual.Nodes) bool {
 func (r Record) isOnlyBooting(in input.Cluster, plan planSummary) bool {
 	appliesSameChange := in.Mode.AppliesPlan() && r.Digest == plan.digest
 	isInProgress := r.Active && r.Baseline.Observed && appliesSameChange
-	awaitsPods := r.Workloads.Has(eviction.Entry.IsAwaited) || !r.Removal.Halt.At.IsZero() || r.awaitsTargets()
+	awaitsPods := r.Workloads.Has(eviction.Entry.IsAwaited) || !r.Removal.Halt.At.IsZero()
 	if !isInProgress || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
 		return false
 	}
@@ -110,14 +109,4 @@ func weighObservation(in input.Cluster) int {
 		return 2
 	}
 	return 1
-}
-
-// awaitsTargets reports whether a load balancer lacks a target. Only the pods say which nodes should be one.
-func (r Record) awaitsTargets() bool {
-	for id := range r.Watches {
-		if strings.HasPrefix(id, targetPrefix) {
-			return true
-		}
-	}
-	return len(r.Starved) > 0
 }

@@ -20,8 +20,7 @@ type Record struct {
 	Active bool `json:"active,omitempty"`
 	// Digest is the hash of the launch templates and addons that the rollout currently installs.
 	Digest string `json:"digest,omitempty"`
-	// Baseline is kept after the rollout, because a change must stay healthy compared with it before it goes on to the next
-	// environment.
+	// Baseline has only [Baseline.Observed] between rollouts, which tells the record from a lost one.
 	Baseline Baseline `json:"baseline"`
 
 	// Validated has the IDs of the new instances that have been healthy for [requiredSuccesses] observations in a row.
@@ -44,16 +43,19 @@ type Record struct {
 	// Trials has an entry for each group that rolls with a slow start.
 	Trials map[topology.Ref]TrialRecord `json:"trials,omitempty"`
 
-	// PortClosedAt is when the rollout last revoked access to a port at which a load balancer reaches the workers.
-	PortClosedAt time.Time `json:"portClosedAt,omitzero"`
-	// Starved has the load balancers that the rollout has left short for longer than its time limit, by [Problem.IgnoreAs]. A revert
-	// gives the rollout new time limits, and gives them no target, so they stay until they have recovered.
-	Starved map[string]Problem `json:"starved,omitempty"`
+	// Attempts says, by group, since when the rollout has been working towards the group's present launch template.
+	Attempts map[topology.Ref]Attempt `json:"attempts,omitempty"`
 
 	// Removal tracks the nodes that are removed other than by a rollout of their group.
 	Removal Removal `json:"removal,omitzero"`
 	// Causes has the reason why each group whose rollout has failed (halted) rolls back.
 	Causes map[topology.Ref]Cause `json:"causes,omitempty"`
+}
+
+// An Attempt is one group's way to one launch template.
+type Attempt struct {
+	Template string    `json:"template,omitempty"`
+	Since    time.Time `json:"since"`
 }
 
 // IsValidated reports whether an instance predates the rollout, or has been validated since.
@@ -134,7 +136,7 @@ func (r *Record) initMaps() {
 	initMap(&r.DrainCanaries)
 	initMap(&r.Causes)
 	initMap(&r.Trials)
-	initMap(&r.Starved)
+	initMap(&r.Attempts)
 }
 
 func initMap[M ~map[K]V, K comparable, V any](m *M) {
@@ -153,10 +155,9 @@ func (r *Record) syncRollout(v *view) {
 	firstSeen := !r.Active && !r.Baseline.Observed
 	if starts || firstSeen {
 		*r = Record{
-			Active:    starts,
-			Digest:    v.plan.digest,
-			Baseline:  newBaseline(v.in.Instances, v.plan.groups),
-			Workloads: eviction.FromDamage(r.Workloads.Damage()),
+			Active:   starts,
+			Digest:   v.plan.digest,
+			Baseline: newBaseline(v.in.Instances, v.plan.groups),
 		}
 		r.Baseline.Observed = v.plan.createsCluster // a new cluster has an empty baseline, so every failure counts
 	}
@@ -180,7 +181,6 @@ func (r *Record) syncRollout(v *view) {
 
 	r.recordAddons(v)
 	r.recordGroups(v)
-	r.recordClosedPorts(v)
 }
 
 // startNewAttempt gives a later commit, or a retry, its own time limits and canaries. The baseline stays, and so do the drains
@@ -210,6 +210,9 @@ func (r *Record) recordGroups(v *view) {
 	for _, group := range v.plan.groups {
 		if group.Changes || group.ReplacesInstances {
 			r.Touched[group.Ref] = true
+		}
+		if attempt, isKnown := r.Attempts[group.Ref]; !isKnown || attempt.Template != group.WantedTemplate || len(v.in.EndedHalts) > 0 {
+			r.Attempts[group.Ref] = Attempt{Template: group.WantedTemplate, Since: v.in.At}
 		}
 		if _, hasSize := r.Groups[group.Ref]; group.ReplacesInstances && !hasSize {
 			r.Groups[group.Ref] = len(topology.ActiveInstances(group.Ref, v.in.Instances))
@@ -295,10 +298,9 @@ func (r *Record) restartTimers(now time.Time, matches func(id string) bool) {
 	}
 }
 
-// Finish marks the rollout as complete, and keeps only its hash, its baseline and the workloads that it has damaged. Call
-// it when the plan is empty and there is nothing to wait for.
+// Finish marks the rollout as complete. Call it when the plan is empty and there is nothing to wait for.
 func (r *Record) Finish() {
-	*r = Record{Digest: r.Digest, Baseline: r.Baseline, Workloads: eviction.FromDamage(r.Workloads.Damage())}
+	*r = Record{Digest: r.Digest, Baseline: Baseline{Observed: r.Baseline.Observed}}
 }
 
 // rebuild corrects a new record if the groups' tags show that the rollout has begun already. The attempt is halted, but

@@ -175,7 +175,7 @@ func TestRelabelInstances(t *testing.T) {
 			record.Digest = rolloutDigest(in.Want)
 			checks := Checks{Bake: tc.bake}
 			if tc.checkFailsFor > 0 {
-				checks.Results = []CheckResult{{Name: "errors", State: CheckFailing}}
+				checks.Results = []actual.CheckResult{{Name: "errors", State: actual.CheckFailing}}
 				record.Watches = map[string]*Watch{"check/errors": {Since: in.At.Add(-tc.checkFailsFor)}}
 			}
 

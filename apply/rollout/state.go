@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/apply/input"
@@ -107,23 +106,25 @@ func (s *State) IsTracking() bool { return s.seen.instances != nil }
 func (s *State) recordObservation() {
 	seen, record := s.seen, s.Record
 
+	// What follows a rollout is for the watch to judge.
+	if !record.Active {
+		record.Baseline = Baseline{Observed: true}
+		seen.subjects = assessSubjects(seen.view, record, nil)
+		return
+	}
+
 	found := compareWithBaseline(seen.view, record, seen.ledger)
 	s.warnings = found.warnings
 	s.unrelatedFailures = seen.ledger.ListUnrelatedFailures()
 
-	if record.Active {
-		record.updateWatches(seen.view, found.problems)
-		record.advanceLedger(seen.view, seen.ledger)
-	}
+	record.updateWatches(seen.view, found.problems)
+	record.advanceLedger(seen.view, seen.ledger)
 	seen.subjects = assessSubjects(seen.view, record, found.problems)
 
-	if record.Active {
-		s.Removals.advance()
-		record.updateCanaries(seen)
-		record.updateCauses(seen)
-		record.updateTrials(seen)
-		record.updateStarved(seen)
-	}
+	s.Removals.advance()
+	record.updateCanaries(seen)
+	record.updateCauses(seen)
+	record.updateTrials(seen)
 	seen.ledger.CloseRecovered(s.Evictions.describeWait)
 	record.updateDrainCanaries(seen)
 }
@@ -159,20 +160,12 @@ func (s *State) RecordDrain(id string) {
 	}
 }
 
-// A Summary is how a cluster compares with its baseline.
+// A Summary is how a cluster compares with the baseline of its rollout.
 type Summary struct {
-	// Observed is false if Kubernetes was not asked, or did not answer.
-	Observed bool
 	// Problem is the worst regression, or the reason why health is unknown. It is zero if there is neither.
 	Problem condition.Condition
 	// Transient is set if the problem may end by itself: nothing has crashed, and no check is failing.
 	Transient bool
-	// FailingCheck is a check of quorate.yaml that passed before the latest rollout, and fails after it.
-	FailingCheck condition.Condition
-	// MissingTargets is a load balancer that the change has left with less than it is owed, for longer than quorate.dev/ready-within.
-	MissingTargets condition.Condition
-	// TargetsDue is when one that is short now will have been so for that long. It is zero if there is none.
-	TargetsDue time.Time
 	// RolloutActive is set from the first step of a rollout until it is verified.
 	RolloutActive bool
 	// Warnings name what was failing before the rollout, and still is.
@@ -194,7 +187,6 @@ func (s *State) Summarize() Summary {
 	}
 
 	summary := Summary{
-		Observed:      true,
 		Warnings:      s.warnings,
 		RolloutActive: s.Record.Active,
 		Rest:          RestAfter(len(seen.in.Kubernetes.Pods)),
@@ -214,21 +206,6 @@ func (s *State) Summarize() Summary {
 			summary.Problem = degraded
 			summary.Transient = transient
 		}
-
-		isFailingCheck := strings.HasPrefix(failing.id, checkPrefix) && !failing.Unknown
-		if isFailingCheck && !s.Record.Active { // a rollout reports it by halting
-			summary.FailingCheck = degraded
-		}
-	}
-
-	isPending := func(each subject) bool {
-		return strings.HasPrefix(each.id, targetPrefix) && each.isFailing && each.until.After(seen.in.At)
-	}
-	if pending := seen.subjects.list(isPending); len(pending) > 0 {
-		summary.TargetsDue = slices.MinFunc(pending, func(a, b subject) int { return a.until.Compare(b.until) }).until
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.Record.Starved)) {
-		summary.MissingTargets = condition.Of(condition.TargetsMissing, "why", s.Record.Starved[name].Long(), "id", name)
 	}
 	return summary
 }
@@ -269,7 +246,6 @@ func (s *State) WaitReasons() []condition.Condition {
 	for _, role := range slices.Sorted(maps.Keys(s.Record.Canaries)) {
 		waits = append(waits, s.Record.checkBake(s.Record.Canaries[role]))
 	}
-	waits = append(waits, s.Record.awaitHealthChecks(s.seen.view))
 	return slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.IsSet() })
 }
 

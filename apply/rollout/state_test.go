@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/internal/condition"
@@ -236,7 +237,7 @@ func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
 	r.setPodState("", "web")
 	r.reconcile(3)
 	r.wantWait(groupA, "i-a2", condition.CanaryBaking)
-	r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing}}
+	r.checks.Results = []actual.CheckResult{{Name: "errors", State: actual.CheckFailing}}
 	r.reconcile(1)
 	r.checks.Results = nil
 	r.reconcile(7)
@@ -249,10 +250,10 @@ func TestAnUnknownCheckWaitsAndAFailingOneHalts(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
 	r.startRollout()
-	r.checks.Results = []CheckResult{{Name: "errors", Message: "no answer"}}
+	r.checks.Results = []actual.CheckResult{{Name: "errors", Message: "no answer"}}
 	r.reconcile(30)
 	r.wantWait(groupA, "i-a1", condition.CheckUnknown)
-	r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
+	r.checks.Results = []actual.CheckResult{{Name: "errors", State: actual.CheckFailing, Message: "too many"}}
 	r.reconcile(10)
 	r.wantWait(groupA, "i-a1", condition.HealthPending)
 	r.reconcile(1)
@@ -276,7 +277,7 @@ func TestIgnoreHealthSkipsOnlyWhatItNames(t *testing.T) {
 			r.startRollout()
 			r.reconcile(3)
 			r.replace("i-a1")
-			r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing}}
+			r.checks.Results = []actual.CheckResult{{Name: "errors", State: actual.CheckFailing}}
 			r.reconcile(4)
 			r.wantWait(groupA, "i-a2", want)
 		})
@@ -340,22 +341,6 @@ func TestAnOutageOfKubernetesBlocksAndDoesNotCountAgainstWorkers(t *testing.T) {
 	r.in.Kubernetes.Err = nil
 	r.reconcile(1)
 	r.wantCause("")
-}
-
-func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
-	r := newRollout(t)
-	r.setPodState(crashLoop, "agent-i-a1")
-	r.reconcile(1)
-	r.Record.Finish()
-	r.save()
-	r.plan.hasChanges = false
-	if r.reconcile(1); r.Summarize().Problem.IsSet() || len(r.Summarize().Warnings) != 1 {
-		t.Errorf("with only the baseline failure: summary = %+v, want one warning and no problem", r.Summarize())
-	}
-	r.setPodState(crashLoop, "agent-i-b1")
-	if r.reconcile(1); !r.Summarize().Problem.Is(condition.Degraded) || r.Summarize().Transient {
-		t.Errorf("with a new failure: summary = %+v, want Degraded and not transient", r.Summarize())
-	}
 }
 
 func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {

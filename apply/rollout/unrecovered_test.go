@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
 )
 
@@ -23,63 +23,6 @@ func newBrokenRollout(t *testing.T) *rollout {
 	r.setPodState(crashLoop, "web-1", "web-2")
 	r.reconcile(8)
 	return r
-}
-
-func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
-	for name, tc := range map[string]struct {
-		event       func(*rollout)
-		wantOverdue bool
-	}{
-		"the time runs on outside a window": {
-			event:       func(r *rollout) { r.in.Mode = input.ModeFinishInFlight },
-			wantOverdue: true,
-		},
-		"another commit gives no more time": {
-			event:       func(r *rollout) { r.plan.digest = "second" },
-			wantOverdue: true,
-		},
-		"the next rollout does not take the damage for normal": {
-			event: func(r *rollout) {
-				r.Record.Finish()
-				r.save()
-			},
-			wantOverdue: true,
-		},
-		"a pod that has moved gives more time": {
-			event: func(r *rollout) { r.setPodState("", "web-1") },
-		},
-		"successors that crash later are the rollout's": {
-			event: func(r *rollout) {
-				r.setPodState("", "web")
-				r.reconcile(requiredSuccesses)
-				r.setPodState(crashLoop, "web")
-				r.reconcile(20)
-			},
-			wantOverdue: true,
-		},
-		"a failure after the rollout is not": {
-			event: func(r *rollout) {
-				r.setPodState("", "web")
-				r.reconcile(requiredSuccesses)
-				r.Record.Finish()
-				r.save()
-				r.setPodState(crashLoop, "web")
-				r.reconcile(20)
-			},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newBrokenRollout(t)
-
-			tc.event(r)
-			r.reconcile(5)
-
-			damage, found := r.Record.Workloads.Damage()["shop/Deployment/web"]
-			if got := found && damage.IsOverdue(r.in.At); got != tc.wantOverdue {
-				t.Errorf("overdue = %t, want %t: %+v", got, tc.wantOverdue, damage)
-			}
-		})
-	}
 }
 
 func TestAPostponedDrainGivesAFailingWorkloadNoMoreTime(t *testing.T) {
@@ -104,15 +47,15 @@ func TestAPostponedDrainGivesAFailingWorkloadNoMoreTime(t *testing.T) {
 	r.in.Kubernetes.Nodes.ByInstance["i-a1"] = node
 	r.reconcile(5)
 
-	damage, found := r.Record.Workloads.Damage()["shop/Deployment/web"]
-	if !found || !damage.IsOverdue(r.in.At) {
-		t.Errorf("the workload is not overdue: %+v", damage)
-	}
+	r.wantWait(groupA, "i-a2", condition.HealthRegressed)
 }
 
 func TestADamagedWorkloadKeepsItsLastPodWithoutTheRecordOfItsRollout(t *testing.T) {
 	for name, lose := range map[string]func(*rollout){
-		"the damage is remembered": func(r *rollout) { *r.Record = Record{Workloads: eviction.FromDamage(r.Record.Workloads.Damage())} },
+		"the damage is remembered": func(r *rollout) {
+			*r.Record = Record{}
+			r.in.Watch.Best = map[string]int{"shop/Deployment/web": 3}
+		},
 		"nothing is recorded in a pause": func(r *rollout) {
 			*r.Record = Record{}
 			r.in.Mode = input.ModeFinishInFlight
@@ -131,4 +74,22 @@ func TestADamagedWorkloadKeepsItsLastPodWithoutTheRecordOfItsRollout(t *testing.
 			}
 		})
 	}
+}
+
+func TestDamageStopsOnlyTheAttemptDuringWhichItBegan(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(2)
+
+	damage := condition.Of(condition.TargetsMissing, "why", "load balancer shop lacks healthy targets", "id", "load-balancer/shop")
+	r.in.Watch.Damage = []condition.Condition{damage.WithSince(r.in.At)}
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+
+	r.plan.digest = "a commit for another group"
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+
+	r.plan.groups[slices.IndexFunc(r.plan.groups, func(g trackedGroup) bool { return g.Ref == groupA })].WantedTemplate = "the fix"
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", "")
 }

@@ -16,14 +16,13 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// Prefixes of the keys under which the health of checks, addons, evicted pods, relabeled nodes and missing targets is tracked.
+// Prefixes of the keys under which the health of checks, addons, evicted pods and relabeled nodes is tracked.
 // Instances and workloads have none.
 const (
 	checkPrefix   = "check/"
 	addonPrefix   = "addon/"
 	evictedPrefix = "evicted/"
 	labelsPrefix  = "labels/"
-	targetPrefix  = "target/"
 )
 
 // isInstance reports whether a subject is an instance ID. All other subjects contain a slash.
@@ -124,9 +123,6 @@ func (s subject) isOnSchedule() bool {
 func (s subject) name() string {
 	if instance, isRelabeled := strings.CutPrefix(s.id, labelsPrefix); isRelabeled {
 		return "relabeled node " + instance
-	}
-	if instance, isTarget := strings.CutPrefix(s.id, targetPrefix); isTarget {
-		return "target " + instance
 	}
 	return strings.TrimPrefix(s.id, evictedPrefix)
 }

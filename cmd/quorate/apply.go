@@ -368,7 +368,9 @@ func (a *applier) reconcileUntilDone(
 			return result, removedWorkers, explainAWSError(result.Err)
 		case result.Status.Applied:
 			return result, removedWorkers, nil
-		case !result.Status.Operation.InFlight: // a started node replacement must go on, even if the plan is refused
+		case result.Status.Reconcile.Finished && len(result.Watch.Damage) > 0:
+			return result, removedWorkers, errors.New(result.Status.SyncReason().WithRemedy())
+		case !result.Status.Operation.InFlight && !result.Status.Reconcile.Finished: // a started node replacement must go on, even if the plan is refused
 			return result, removedWorkers, describeStop(result)
 		}
 
@@ -377,11 +379,11 @@ func (a *applier) reconcileUntilDone(
 
 		// The work may have stalled before this command began.
 		quietFor := min(time.Since(began), result.Planned.At.Sub(report.QuietSince))
-		if quietFor > a.progressDeadline {
+		if quietFor > a.progressDeadline && (why.Until.IsZero() || !result.Status.Reconcile.Finished) {
 			return result, removedWorkers, noProgressError(why, a.progressDeadline)
 		}
 
-		if report.State() != apply.Done {
+		if report.State() != apply.Done || result.Status.Reconcile.Finished {
 			clock.Sleep(ctx, result.Status.RequeueDelay(a.interval))
 		}
 	}

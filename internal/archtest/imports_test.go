@@ -207,7 +207,7 @@ func TestPackagesThatDecideImportNoClient(t *testing.T) {
 
 // Every function that does I/O takes a context.
 func TestOperationsAndHealthArePure(t *testing.T) {
-	stages := []string{"actual/health", "apply/action", "apply/backstop", "apply/eviction", "internal/groupstatus", "apply/input"}
+	stages := []string{"actual/health", "actual/watch", "apply/action", "apply/backstop", "apply/eviction", "internal/groupstatus", "apply/input"}
 	for _, pkg := range append(stages, operations...) {
 		for name, file := range parseSources(t, pkg) {
 			ast.Inspect(file, func(n ast.Node) bool {

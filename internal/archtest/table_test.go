@@ -86,6 +86,10 @@ var importRules = map[string]importRule{
 		},
 		pureStageReason,
 	},
+	"actual/watch": {
+		[]string{"actual", "actual/health", "internal/awscall", "internal/condition", "internal/kube", "internal/lists", "internal/topology"},
+		"it judges what apply has done, so it must share nothing with it",
+	},
 	"actual/history": {
 		[]string{"internal/awsapi"},
 		"it reports who changed a resource, and does not depend on resource kinds or plans",
@@ -169,7 +173,7 @@ var importRules = map[string]importRule{
 	"apply/availability": {
 		[]string{
 			"actual", "apply/disruption", "apply/input", "diff", "internal/awscall", "internal/condition", "internal/confirm",
-			"internal/kube", "internal/lists", "internal/netutil", "internal/topology",
+			"internal/lists", "internal/netutil", "internal/printable", "internal/topology",
 		},
 		"it keeps workers in service, and must hold even if the status, the pace and the halts are wrong",
 	},
@@ -195,7 +199,7 @@ var importRules = map[string]importRule{
 	"apply/eviction": {[]string{"actual/health", "internal/kube", "internal/topology"}, pureStageReason},
 	"apply/input": {
 		[]string{
-			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "diff", "diff/nodes",
+			"actual", "actual/health", "actual/watch", "apply/admission", "apply/creation", "apply/disruption", "apply/order", "diff", "diff/nodes",
 			"diff/revision", "internal/condition", "internal/confirm", "internal/groupstatus", "internal/topology",
 		},
 		"it defines plain values, and which template a group launches",
@@ -283,7 +287,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/access": {
 		[]string{
-			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "apply/rotation", "desired",
+			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rotation", "desired",
 			"desired/channel", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/awsapi",
 			"internal/awscall", "internal/condition", "internal/durable", "internal/etcdbackup", "internal/etcdclient",
 			"internal/etcdstatus", "internal/format", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopskeyset", "internal/kopsstore",
@@ -335,7 +339,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile": {
 		[]string{
 			"actual", "actual/health", "apply", "apply/action", "apply/availability", "apply/backstop", "apply/creation", "apply/etcd",
-			"apply/eviction", "apply/input", "apply/order", "apply/restore", "apply/rollout", "desired", "diff", "diff/render", "diff/revision",
+			"actual/watch", "apply/input", "apply/order", "apply/restore", "apply/rollout", "desired", "diff", "diff/render", "diff/revision",
 			"internal/awsapi", "internal/condition", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
 			"internal/printable", "internal/topology", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
@@ -398,7 +402,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/records": {
 		[]string{
 			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "internal/confirm",
-			"apply/rotation", "internal/kopskeyset",
+			"actual/watch", "apply/rotation", "internal/kopskeyset",
 			"internal/condition", "internal/format", "internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
 		},
 		"it stores records, and makes no decisions",
@@ -445,7 +449,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/status": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/action", "apply/etcd", "apply/quorum", "desired", "diff", "diff/render",
+			"actual", "actual/health", "actual/watch", "apply", "apply/action", "apply/etcd", "apply/quorum", "desired", "diff", "diff/render",
 			"internal/condition", "internal/karpenter", "internal/printable", "internal/topology", "internal/zoneloss", "sync/rules",
 			"sync/upkeep",
 		},
@@ -794,6 +798,7 @@ var importRules = map[string]importRule{
 var mayImportParent = map[string]string{
 	"actual/discovery": "it reads the state that package actual defines, and actual does not import it",
 	"actual/health":    "it judges the observation that package actual defines, and actual does not import it",
+	"actual/watch":     "it judges the observation that package actual defines, and actual does not import it",
 	"diff/membership":  "it builds the plans that package diff defines, and diff does not import it",
 	"diff/nodes":       "it builds the plans that package diff defines, and diff does not import it",
 	"diff/planner":     "it builds the plans that package diff defines, and diff does not import it",

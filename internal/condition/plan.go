@@ -433,6 +433,14 @@ var (
 			"A new group has only the load balancers that its manifest lists, and none that another tool has attached to the old one.",
 	})
 
+	BalancerLacksZone = CodeRiskUnconfirmed.define("BalancerLacksZone", message{
+		actor:  Author,
+		text:   "load balancer {balancer} would lose targets, because it is not in {zones}",
+		remedy: "add that zone to the load balancer, or set quorate.dev/confirm: {confirm}",
+		explanation: "The change moves workers to a zone that a load balancer lacks. Nodes there get no traffic from it, so the old nodes stay " +
+			"in service.",
+	})
+
 	WorkloadsStranded = CodeRiskUnconfirmed.define("WorkloadsStranded", message{
 		actor:       Author,
 		text:        "no node would match {workloads}",

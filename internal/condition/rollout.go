@@ -68,8 +68,8 @@ var (
 		text:          "{why}",
 		remedy:        "revert the change, let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
-		explanation: "A change is done only when each load balancer has as many healthy targets as before it, or as many as there are nodes " +
-			"or pods for it. A node that the change has launched or affected should be one, and has not become healthy in time.",
+		explanation: "Within an hour of a write by Quorate, a load balancer has lost healthy targets, and has not got them back in time. The " +
+			"cluster is Degraded and the commit fails until it has recovered, or until fewer nodes or pods are wanted.",
 	})
 
 	WorkloadDown = CodeHealthRegressed.define("WorkloadDown", message{
@@ -85,8 +85,8 @@ var (
 		text:          "{why}",
 		remedy:        "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "{first}fix the workload, or set quorate.dev/ignore-health: {id}",
-		explanation: "Quorate drained a node, and a workload has not got its pods back within quorate.dev/ready-within. The cluster is " +
-			"Degraded, also in a pause or outside a window, until the workload recovers, is scaled down or is deleted.",
+		explanation: "Quorate drained a node, and within an hour of its last write the workload has fewer ready pods than before. The cluster is " +
+			"Degraded and the commit fails until the workload recovers, or its owner scales it down, deploys a new revision or deletes it.",
 	})
 
 	Degraded = CodeHealthRegressed.define("Degraded", message{
@@ -95,8 +95,8 @@ var (
 		remedy:        "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
 		shortRemedy:   "revert, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "fix it, or set quorate.dev/ignore-health: {id}",
-		explanation: "A node, workload or health check was healthy before the latest rollout, and is not now. Environments that " +
-			"quorate.yaml orders after this one do not get the change until it recovers.",
+		explanation: "A check in quorate.yaml has passed before, and does not now. Environments that quorate.yaml orders after this one do " +
+			"not get the change until it recovers. If it began to fail within an hour of a write by Quorate, the commit fails too.",
 	})
 )
 
@@ -302,6 +302,20 @@ var (
 		text:  "{why}",
 		explanation: "A node, pod, addon or health check is not healthy yet. Quorate waits for up to quorate.dev/ready-within, and " +
 			"replaces no other node meanwhile.",
+	})
+
+	Watching = CodeValidating.define("Watching", message{
+		actor: Service,
+		text:  "the nodes are done; watching until {time}, when {what}",
+		explanation: "Nothing is left to change, but damage could not have shown yet. The commit succeeds at that time unless it does. The " +
+			"next commit need not wait. To skip the wait, add the workload or load-balancer/NAME to quorate.dev/ignore-health.",
+	})
+
+	RecoveryAwaited = CodeValidating.define("RecoveryAwaited", message{
+		actor: Service,
+		text:  "{why}",
+		explanation: "A load balancer, an evicted workload or a check has less than before the change, and still has time to recover. The " +
+			"commit succeeds once it has, and fails if it does not. To accept the loss, add it to quorate.dev/ignore-health.",
 	})
 
 	NodeNotReady = CodeValidating.define("NodeNotReady", message{

@@ -32,7 +32,7 @@ const (
 	AcceptPending   Action = "pending"    // remove nodes although their pods have nowhere to go
 	StrandVolumes   Action = "volumes"    // remove the last worker of a zone in which pods have volumes
 	StrandPods      Action = "labels"     // take a label from the last node that a workload selects
-	EmptyBalancer   Action = "targets"    // take the last target from a load balancer
+	EmptyBalancer   Action = "targets"    // take the last target from a load balancer, or move targets to zones that it lacks
 	ReplaceNode     Action = "replace"    // terminate a control-plane instance although etcd is not seen with quorum
 	AcceptData      Action = "data"       // continue after etcd's data has changed unexpectedly
 	Restore         Action = "restore"    // restore etcd after it has lost quorum

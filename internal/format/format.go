@@ -4,7 +4,7 @@
 // A JSON document has its version beside its other keys. From format 3 on, a tag or a node annotation whose syntax has changed has it
 // as the first word of its value:
 //
-//	{"formatVersion": 2, "pause": …}
+//	{"formatVersion": 3, "pause": …}
 //	quorate.dev/halted: format=3 at=…
 //
 // See docs/development/stored-state.md.
@@ -28,7 +28,7 @@ import (
 
 // Version is the format that this release writes, and the newest that it reads. Increment it with each migration, and if an older
 // release would do harm by dropping something. All state shares it, so a cluster's lease alone keeps an older release out.
-const Version = 2
+const Version = 3
 
 const (
 	versionKey = "formatVersion"
@@ -94,7 +94,7 @@ func Unmarshal[T any](name string, data []byte, value *T) error {
 	}
 
 	if header.Version < Version {
-		if data, err = migrate(name, data); err != nil {
+		if data, err = migrate(name, header.Version, data); err != nil {
 			return damaged(name, err)
 		}
 	}

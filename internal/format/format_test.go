@@ -29,8 +29,8 @@ func TestOnlyNewerDocumentsAreRefused(t *testing.T) {
 
 func TestTheVersionStandsBesideTheOtherKeys(t *testing.T) {
 	for want, value := range map[string]any{
-		`{"formatVersion":2}`:       struct{}{},
-		`{"formatVersion":2,"a":1}`: map[string]int{"a": 1},
+		`{"formatVersion":3}`:       struct{}{},
+		`{"formatVersion":3,"a":1}`: map[string]int{"a": 1},
 		"":                          []int{1},
 	} {
 		if got, err := Marshal(value); string(got) != want {

@@ -26,9 +26,15 @@ var documentMigrations = map[string]func(document object){
 
 // migrate returns a document of an earlier format in the present one. A value of an unexpected type is left for the decoder to
 // refuse.
-func migrate(name string, data []byte) ([]byte, error) {
-	step := documentMigrations[path.Base(name)]
-	if step == nil {
+func migrate(name string, version int, data []byte) ([]byte, error) {
+	var steps []func(object)
+	if step := documentMigrations[path.Base(name)]; step != nil && version < 2 {
+		steps = append(steps, step)
+	}
+	if path.Base(name) == "rollout.json" {
+		steps = append(steps, migrateToWatch)
+	}
+	if len(steps) == 0 {
 		return data, nil
 	}
 
@@ -40,7 +46,9 @@ func migrate(name string, data []byte) ([]byte, error) {
 	if err := decoder.Decode(&document); err != nil {
 		return nil, err
 	}
-	step(document)
+	for _, step := range steps {
+		step(document)
+	}
 	return json.Marshal(document)
 }
 

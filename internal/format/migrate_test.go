@@ -2,6 +2,7 @@ package format
 
 import (
 	"encoding/json"
+	"errors"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -20,9 +21,10 @@ func TestMigrationsFromFormat1(t *testing.T) {
 		"evicted workloads": {
 			"rollout.json",
 			`{"baseline":{"ready":{"w":1}},"removal":{"ready":{"w":2},"drains":{"i-1":{"moved":9}}},"evicted":{"w":3},"moving":{"w":true},
-				"waveSizes":{"w":4},"successors":{"w":{"from":"T"}},"unrecovered":{"w":{"ready":3,"moved":1}},"watches":{"evicted/w":{"moved":2}}}`,
+				"waveSizes":{"w":4},"successors":{"w":{"from":"T"}},"unrecovered":{"w":{"ready":3,"since":"S","moved":1}},"watches":{"evicted/w":{"moved":2}}}`,
 			`{"baseline":{},"removal":{"drains":{"i-1":{}}},"watches":{"evicted/w":{}},
-				"workloads":{"w":{"baseline":1,"readyAtRemoval":2,"ready":3,"moving":true,"waveSize":4,"from":"T","moved":2,"damage":{"ready":3}}}}`,
+				"workloads":{"w":{"baseline":1,"readyAtRemoval":2,"ready":3,"moving":true,"waveSize":4,"from":"T","moved":2}},
+				"watch":{"workloads":{"w":{"evicted":true,"best":3,"room":3,"shortSince":"S"}}}}`,
 		},
 		"what a load balancer is owed": {
 			"rollout.json",
@@ -82,5 +84,29 @@ func TestMigrationsFromFormat1(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestTheDamageOfFormat2MovesToTheWatch(t *testing.T) {
+	const stored = `{"formatVersion":2,"portClosedAt":"P",
+		"workloads":{"w":{"ready":3,"damage":{"ready":2,"since":"S","limit":900}}},
+		"backstops":{"owed":{"given/arn:targetgroup/shop/1":{"targets":4,"workloads":["w"]},"given/a1b2":{"targets":2},"given/fine":{"targets":1}}},
+		"watches":{"i-1":{},"target/i-2":{"since":"T","problem":{"ignoreAs":"load-balancer/a1b2"}}},
+		"starved":{"load-balancer/shop":{"text":"long","short":"short","ignoreAs":"load-balancer/shop"}}}`
+	const migrated = `{"workloads":{"w":{"ready":3}},
+		"backstops":{"owed":{"given/arn:targetgroup/shop/1":{"targets":4,"workloads":["w"]},"given/a1b2":{"targets":2},"given/fine":{"targets":1}}},
+		"watches":{"i-1":{}},
+		"watch":{"written":"P","disturbed":"P","unproven":true,
+			"workloads":{"w":{"evicted":true,"best":2,"room":2,"shortSince":"S"}},
+			"balancers":{
+				"target-group/shop":{"best":4,"workloads":["w"],"shortSince":null,"damaged":true,"problem":{"text":"long","short":"short"}},
+				"classic-elb/a1b2":{"best":2,"workloads":null,"shortSince":"T"}}}}`
+
+	var want, got map[string]any
+	if err := errors.Join(json.Unmarshal([]byte(migrated), &want), Unmarshal("rollout.json", []byte(stored), &got)); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

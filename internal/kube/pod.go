@@ -17,7 +17,7 @@ type Pod struct {
 	// Workload is NAMESPACE/KIND/NAME of what users manage, such as kube-system/Deployment/coredns. For a static pod it is
 	// the same on every node: kube-system/Pod/kube-scheduler.
 	Workload string
-	// Revision is the pod-template-hash of a Deployment's pod. It is empty for other kinds.
+	// Revision identifies the pod template of a Deployment, a StatefulSet or a DaemonSet. It is empty for other kinds.
 	Revision string
 	// Movable is set if a controller replaces the pod on another node after an eviction. It is not set for pods of DaemonSets,
 	// for static and unmanaged pods, and for pods that run to completion.
@@ -52,8 +52,11 @@ type Pod struct {
 }
 
 // Namespace returns the pod's namespace.
-func (p Pod) Namespace() string {
-	namespace, _, _ := strings.Cut(p.Name, "/")
+func (p Pod) Namespace() string { return NamespaceOf(p.Name) }
+
+// NamespaceOf returns the namespace in the name of a pod or the ID of a workload.
+func NamespaceOf(name string) string {
+	namespace, _, _ := strings.Cut(name, "/")
 	return namespace
 }
 

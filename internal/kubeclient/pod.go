@@ -96,6 +96,7 @@ func setWorkload(p *kube.Pod, pod corev1.Pod) {
 	id := func(kind, name string) string { return kube.WorkloadID(pod.Namespace, kind, name) }
 	owner := metav1.GetControllerOf(&pod)
 	templateHash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+	p.Revision = pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 
 	switch {
 	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "": // the kubelet appends the node's name to that of a static pod

@@ -50,24 +50,26 @@ func isCritical(pod corev1.PodSpec) bool {
 	return pod.PriorityClassName == "system-cluster-critical" || pod.PriorityClassName == "system-node-critical"
 }
 
-// Replicas returns spec.replicas of every Deployment and StatefulSet, by [kube.Pod.Workload].
-func (c Cluster) Replicas(ctx context.Context) (map[string]int, error) {
-	replicas := map[string]int{}
+// Replicas returns spec.replicas and status.readyReplicas of every Deployment and StatefulSet, by [kube.Pod.Workload].
+func (c Cluster) Replicas(ctx context.Context) (wanted, ready map[string]int, _ error) {
+	wanted, ready = map[string]int{}, map[string]int{}
 
 	err := listEach(ctx, c.api.AppsV1().Deployments(metav1.NamespaceAll).List, "", func(d *appsv1.Deployment) {
-		replicas[kube.WorkloadID(d.Namespace, kube.KindDeployment, d.Name)] = int(*d.Spec.Replicas)
+		id := kube.WorkloadID(d.Namespace, kube.KindDeployment, d.Name)
+		wanted[id], ready[id] = int(*d.Spec.Replicas), int(d.Status.ReadyReplicas)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list deployments: %w", err)
+		return nil, nil, fmt.Errorf("list deployments: %w", err)
 	}
 
 	err = listEach(ctx, c.api.AppsV1().StatefulSets(metav1.NamespaceAll).List, "", func(s *appsv1.StatefulSet) {
-		replicas[kube.WorkloadID(s.Namespace, "StatefulSet", s.Name)] = int(*s.Spec.Replicas)
+		id := kube.WorkloadID(s.Namespace, "StatefulSet", s.Name)
+		wanted[id], ready[id] = int(*s.Spec.Replicas), int(s.Status.ReadyReplicas)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list statefulsets: %w", err)
+		return nil, nil, fmt.Errorf("list statefulsets: %w", err)
 	}
-	return replicas, nil
+	return wanted, ready, nil
 }
 
 // LocalServices returns the Services with externalTrafficPolicy: Local.

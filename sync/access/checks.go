@@ -13,7 +13,7 @@ import (
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 
-	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
@@ -25,11 +25,11 @@ const checkTimeout = 10 * time.Second
 
 // EvaluateChecks evaluates CloudWatch alarms and Prometheus queries, and returns the results in the order of checks. A check that
 // cannot be evaluated has the state Unknown.
-func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []rollout.CheckResult {
+func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []actual.CheckResult {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 
-	results := make([]rollout.CheckResult, len(checks))
+	results := make([]actual.CheckResult, len(checks))
 	var wg sync.WaitGroup
 	for i, check := range checks {
 		wg.Go(func() {
@@ -49,10 +49,10 @@ func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 }
 
 // evaluateAlarm returns the state of a CloudWatch alarm, and a message about it.
-func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (rollout.CheckState, string) {
+func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (actual.CheckState, string) {
 	opened, err := a.clusterClients(ctx, cluster)
 	if err != nil {
-		return rollout.CheckUnknown, awscall.Explain(err)
+		return actual.CheckUnknown, awscall.Explain(err)
 	}
 
 	out, err := opened.reader.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{
@@ -60,7 +60,7 @@ func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 		AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm, cwtypes.AlarmTypeCompositeAlarm},
 	})
 	if err != nil {
-		return rollout.CheckUnknown, awscall.Explain(err)
+		return actual.CheckUnknown, awscall.Explain(err)
 	}
 
 	var state cwtypes.StateValue
@@ -70,52 +70,52 @@ func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 	case len(out.CompositeAlarms) > 0:
 		state = out.CompositeAlarms[0].StateValue
 	default:
-		return rollout.CheckUnknown, "there is no alarm " + name + " in " + cluster.Region
+		return actual.CheckUnknown, "there is no alarm " + name + " in " + cluster.Region
 	}
 
 	message := fmt.Sprintf("alarm %s is in state %s", name, state)
 	switch state {
 	case cwtypes.StateValueOk:
-		return rollout.CheckPassing, message
+		return actual.CheckPassing, message
 	case cwtypes.StateValueAlarm:
-		return rollout.CheckFailing, message
+		return actual.CheckFailing, message
 	default:
-		return rollout.CheckUnknown, message
+		return actual.CheckUnknown, message
 	}
 }
 
 // evaluateQuery runs a Prometheus check and returns its state and a message. The message ends up in a commit status, so it must
 // not quote labels or the response body.
-func evaluateQuery(ctx context.Context, check rules.Check) (rollout.CheckState, string) {
+func evaluateQuery(ctx context.Context, check rules.Check) (actual.CheckState, string) {
 	client, err := promapi.NewClient(promapi.Config{Address: check.Prometheus})
 	if err != nil {
-		return rollout.CheckUnknown, err.Error()
+		return actual.CheckUnknown, err.Error()
 	}
 
 	result, _, err := promv1.NewAPI(client).Query(ctx, check.Query, time.Time{})
 	if err != nil {
-		return rollout.CheckUnknown, printable.WithoutURL(err).Error() // the URL would fill the status
+		return actual.CheckUnknown, printable.WithoutURL(err).Error() // the URL would fill the status
 	}
 	return compareSamples(result, check.Max)
 }
 
 // compareSamples fails if any sample is above limit. A result without a number is Unknown, not Passing, because a misspelled
 // metric would otherwise never fail.
-func compareSamples(result model.Value, limit float64) (rollout.CheckState, string) {
+func compareSamples(result model.Value, limit float64) (actual.CheckState, string) {
 	samples, _ := result.(model.Vector)
 	if scalar, ok := result.(*model.Scalar); ok {
 		samples = model.Vector{{Value: scalar.Value}}
 	}
 
-	state := rollout.CheckUnknown
+	state := actual.CheckUnknown
 	message := "the query returns no number"
 	for _, sample := range samples {
 		value := float64(sample.Value)
 		if value > limit {
-			return rollout.CheckFailing, fmt.Sprintf("%.4g is above the maximum of %g", value, limit)
+			return actual.CheckFailing, fmt.Sprintf("%.4g is above the maximum of %g", value, limit)
 		}
 		if !math.IsNaN(value) && sample.Histogram == nil {
-			state = rollout.CheckPassing
+			state = actual.CheckPassing
 			message = ""
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -41,6 +42,9 @@ type healthFacts struct {
 	storedJoins health.FailedJoinsByGroup
 	// foreign are the target groups that the change in progress need not read again.
 	foreign foreignTargetGroups
+	watch   watchFacts
+	// reconciledAt is when a reconcile last observed the cluster.
+	reconciledAt time.Time
 }
 
 // assess returns the facts with the health of the observation in a reconcile's input. result says what the reconcile intends. If too
@@ -49,6 +53,7 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 	next := f
 	next.cluster = result.Planned.Cluster.Settings().Cluster()
 	next.observed = in.Compact()
+	next.reconciledAt = in.At
 	next.settings.Rolling = next.cluster.Rolling
 	if result.Planned.Compared {
 		next.settings.Pools = karpenter.ReadAddon(result.Planned.State.Topology).Pools()
@@ -65,8 +70,6 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 	intent := &next.settings.Intent
 	if result.Err == nil {
 		summary := in.Rollout.Summarize()
-		next.settings.FailingCheck = summary.FailingCheck
-		next.settings.MissingTargets = summary.MissingTargets
 		next.launching = listLaunchingGroups(result)
 		isNewCommit := result.Planned.Drift != nil && !result.Planned.Drift.PreviouslyApplied
 		appliesChange := result.Mode.AppliesPlan() && (isNewCommit || !result.Planned.Plan.Empty())
@@ -106,6 +109,7 @@ func listBootRevisions(have topology.Topology) map[topology.Ref]string {
 // withReport returns the facts with the health of a new observation.
 func (f healthFacts) withReport(seen actual.Observation, canProbeEtcd bool) healthFacts {
 	f.settings.CanProbeEtcd = canProbeEtcd
+	f.settings.Outcome = f.watch.outcome()
 	f.report = health.Assess(seen, f.settings, f.report)
 
 	var controlPlane []health.Node
@@ -166,13 +170,8 @@ func plannedDowntime(result Result) condition.Condition {
 	return condition.Condition{}
 }
 
-// withStoredDamage returns the facts with what the record knows of evicted workloads, and of instances that never joined. stored is
-// zero if the record is lost or cannot be read. That repairs nothing, so what this process remembers still counts then.
-func (f healthFacts) withStoredDamage(stored records.Rollout) healthFacts {
-	if stored.Baseline.Observed || len(stored.Workloads) > 0 {
-		f.settings.Unrecovered = stored.Workloads.Damage()
-	}
-
+// withStoredJoins returns the facts with what the record knows of instances that never joined.
+func (f healthFacts) withStoredJoins(stored records.Rollout) healthFacts {
 	// Probes count failed joins too, and store nothing. So the record is only where a process begins.
 	f.storedJoins = stored.FailedJoins
 	if f.report.FailedJoins == nil {
@@ -244,7 +243,7 @@ func (r *Reconciler) Forget(cluster string) { r.health.forget(cluster) }
 
 // rememberHealth caches the facts of a reconcile that has ended.
 func (r *Reconciler) rememberHealth(cluster desired.Cluster, result Result, facts healthFacts) {
-	if result.Status.Applied {
+	if result.Status.Reconcile.Finished {
 		facts.settings.Intent.Changing = false
 	}
 	r.health.put(cluster, facts)

@@ -191,6 +191,7 @@ func (i Inspection) predictResult(planner planning.Planner) Result {
 	result := Result{
 		Planned: i.Planned,
 		Report:  i.predictReport(),
+		Watch:   i.Input.Watch,
 		Verdict: requireConfirmation(Operator{}, i.Planned),
 		nodes:   i.Input.Kubernetes.Nodes,
 		damaged: listDamagedState(i.Input),

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/watch"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/backstop"
-	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/condition"
@@ -19,8 +19,8 @@ import (
 // checksTimeout limits the queries of CloudWatch and Prometheus in one reconcile.
 const checksTimeout = time.Minute
 
-// observe adds the observation of the running cluster to the input, and compares it with the record of the latest rollout.
-// last are the cluster's cached facts, or zero. They are returned with the damage that is on record.
+// observe adds the observation of the running cluster to the input, and compares it with the records of the watch and of the latest
+// rollout. last are the cluster's cached facts, or zero. They are returned with the watch.
 //
 //nolint:funlen // the reads of one observation go from top to bottom
 func (run reconcileRun) observe(ctx context.Context, in apply.Input, last healthFacts) (apply.Input, healthFacts) {
@@ -42,8 +42,10 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 
 	// The record comes before the observation, because it says how much to observe.
 	stored, loadErr := planner.Store.LoadLatestRollout(ctx, run.Cluster)
-	facts := last.withStoredDamage(stored)
-	request.EvictedFrom = facts.settings.Unrecovered.ListNamespaces(in.At)
+	facts := last.withStoredJoins(stored)
+	facts.watch = facts.watch.withStored(planner.Store.LoadWatch(ctx, run.Cluster, stored.Watch))
+	facts.watch.copiedSerial = stored.Watch.Serial
+	request.Watched = facts.watch.record.ListReads()
 
 	// Monitoring needs nothing else of the record, and goes on without it.
 	if onlyMonitors {
@@ -58,15 +60,13 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	in.SaveBackstops = writer.SaveBackstops
 
 	record := stored.Record
-	if len(record.Workloads) == 0 {
-		record.Workloads = eviction.FromDamage(facts.settings.Unrecovered) // a lost record repairs nothing
-	}
 	tracksRollout := in.NeedsRollout() && !onlyMonitors
 	if tracksRollout {
 		request.AllPods = record.NeedsAllPods(in.Cluster, planner.Observer.Nodes)
 		request.Addons = record.NeedsAddons(in.Cluster)
 	}
-	request.Rollout = !onlyMonitors && (record.Active || !in.Plan.Empty() || rollout.HasStarted(in.Cluster))
+	isChanging := record.Active || !in.Plan.Empty() || rollout.HasStarted(in.Cluster)
+	request.Rollout = !onlyMonitors && (isChanging || facts.watch.record.NeedsBaseline(in.At))
 
 	if !request.Rollout || facts.foreign.digest != in.Digest {
 		facts.foreign = foreignTargetGroups{digest: in.Digest}
@@ -81,6 +81,21 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 		in.Cluster = in.WithObservation(seen)
 	}
 
+	var checks rollout.Checks
+	if tracksRollout {
+		checks, facts.watch.checks = run.evaluateChecks(ctx, in, facts.watch.checks)
+	}
+
+	// A stop, a restore and a teardown are confirmed, and take everything down.
+	if isDownOnPurpose := !in.NeedsObservation() && in.Mode != input.ModePlanOnly; isDownOnPurpose || in.Stopped {
+		facts.watch.record, facts.watch.result = watch.Record{}, watch.Result{}
+	} else {
+		told := newWatchInput(in, request, record.Removal)
+		told.Checks, told.HasChecks = checks.Results, checks.AreEvaluated
+		facts.watch = facts.watch.advance(told, in.Rolling)
+	}
+	in.Watch = facts.watch.result
+
 	// The rollout is tracked within the statuses and the limits, so they come first.
 	in.Cluster = in.WithStatuses(input.Stored{
 		Statuses:     stored.Statuses,
@@ -94,9 +109,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	case format.IsTooNew(loadErr), format.IsDamaged(loadErr), tracksRollout && loadErr != nil:
 		in.Rollout = rollout.Unrecorded(loadErr)
 	case tracksRollout && (record.Active || !run.inspects):
-		checks := run.evaluateChecks(ctx, in)
 		in.Cluster, in.Rollout = rollout.Advance(in.Cluster, checks, record)
-		facts.settings.Unrecovered = in.Rollout.Record.Workloads.Damage()
 	default:
 		in.Rollout = rollout.Untracked(condition.Condition{})
 	}
@@ -116,24 +129,25 @@ func withBackstops(in apply.Input, stored records.Rollout) apply.Input {
 	return in
 }
 
-// evaluateChecks queries the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster.
-func (run reconcileRun) evaluateChecks(ctx context.Context, in apply.Input) rollout.Checks {
+// evaluateChecks queries the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster. It also returns those checks, or
+// the last ones if they are unknown.
+func (run reconcileRun) evaluateChecks(ctx context.Context, in apply.Input, last []rules.Check) (rollout.Checks, []rules.Check) {
 	// Other clusters go by the checks, also while this one's plan is blocked.
 	if in.Mode == input.ModePlanOnly || in.Unplanned {
-		return rollout.Checks{}
+		return rollout.Checks{}, last
 	}
 
 	configured, err := run.Source.HealthChecks(run.Cluster)
 	if err != nil {
 		// An unknown result keeps a typo in the file from cutting short the time for which a rollout watches its first new node.
-		return rollout.Checks{Results: []rollout.CheckResult{{Name: rules.File, Message: err.Error()}}}
+		return rollout.Checks{Results: []actual.CheckResult{{Name: rules.File, Message: err.Error()}}, AreEvaluated: true}, last
 	}
 
 	checks := rollout.Checks{Bake: configured.Bake}
 	if in.NeedsObservation() && in.Kubernetes.Err == nil {
 		ctx, cancel := context.WithTimeout(ctx, checksTimeout)
 		defer cancel()
-		checks.Results = run.cfg.Backend.EvaluateChecks(ctx, run.Cluster, configured.Checks)
+		checks.Results, checks.AreEvaluated = run.cfg.Backend.EvaluateChecks(ctx, run.Cluster, configured.Checks), true
 	}
-	return checks
+	return checks, configured.Checks
 }

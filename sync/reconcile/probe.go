@@ -19,7 +19,8 @@ import (
 const awsFactsMaxAge = 2 * time.Minute
 
 // Probe checks the health of a cluster. It needs no Git, kops or lock on the cluster, and uses only the cluster's name, region
-// and configBase. While the cluster is healthy and its nodes do not change, it queries only etcd and Kubernetes.
+// and configBase. While the cluster is healthy and its nodes do not change, it queries only etcd and Kubernetes, and for
+// an hour after a write what the watch needs.
 func (r *Reconciler) Probe(ctx context.Context, cluster desired.Cluster) health.Report {
 	last := r.health.get(cluster)
 	facts, err := r.probeHealth(ctx, cluster, last)
@@ -44,13 +45,14 @@ func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, l
 		return healthFacts{}, err
 	}
 
-	seen := planner.Observer.Refresh(ctx, last.observed, last.newProbeRequest(planner.Now()))
-	refreshed := last.withReport(seen, planner.CanProbeEtcd)
+	began := planner.Now()
+	seen := planner.Observer.Refresh(ctx, last.observed, last.newProbeRequest(began))
+	refreshed := r.advanceWatch(ctx, last, began, seen).withReport(seen, planner.CanProbeEtcd)
 	if last.observed.ControlPlane == nil || !needsAWS(last, refreshed.report, r.cfg.Now()) {
 		return refreshed, nil // a new control plane is only discovered by a reconcile
 	}
 
-	reread, err := rereadAWS(ctx, planner, last)
+	reread, err := r.rereadAWS(ctx, planner, last)
 	if err != nil {
 		// etcd and Kubernetes are still worth reporting while AWS is down. The next reconcile reports the outage itself.
 		r.cfg.Log.Debug("cannot read AWS for a health probe; using the last observation", "cluster", cluster.Name, "error", err)
@@ -77,19 +79,23 @@ func (f healthFacts) withoutAWS(seen actual.Observation, refreshed healthFacts, 
 	return refreshed
 }
 
-// newProbeRequest asks for no more pods than health assesses.
+// newProbeRequest asks for no more pods than health and the watch assess.
 func (f healthFacts) newProbeRequest(now time.Time) actual.Request {
-	return actual.Request{Namespaces: f.namespaces, EvictedFrom: f.settings.Unrecovered.ListNamespaces(now)}
+	if f.isRolling(now) {
+		return actual.Request{Namespaces: f.namespaces}
+	}
+	return actual.Request{Namespaces: f.namespaces, Watched: f.watch.record.ListReads()}
 }
 
 // rereadAWS returns the facts with a whole new observation.
-func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) (healthFacts, error) {
+func (r *Reconciler) rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) (healthFacts, error) {
 	state, err := planner.Observe.ForHealth(ctx, last.cluster)
 	if err != nil {
 		return healthFacts{}, err
 	}
 
-	request := last.newProbeRequest(planner.Now())
+	began := planner.Now()
+	request := last.newProbeRequest(began)
 	request.State = state
 	request.Want = state.Topology
 
@@ -99,7 +105,7 @@ func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) 
 	}
 
 	last.observed = seen.Compact()
-	return last.withReport(seen, planner.CanProbeEtcd), nil
+	return r.advanceWatch(ctx, last, began, seen).withReport(seen, planner.CanProbeEtcd), nil
 }
 
 // needsAWS reports whether a health problem may be due to stale AWS data, such as an instance that an autoscaler has since

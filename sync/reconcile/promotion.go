@@ -19,7 +19,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 
 	// During a restore of etcd, the plan lacks the changes that must wait for it. Later environments wait for those too.
 	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || isRotating(planned)
-	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !hasWorkLeft)
+	isDone := result.Status.Reconcile.Finished || (result.Status.Reconcile.PlanDone && !hasWorkLeft)
 	problem, isTransient := findHealthProblem(result)
 
 	// A node that is never replaced becomes a finding or needs a person, so it cannot keep a slot for ever.
@@ -72,12 +72,13 @@ func isRotating(planned planning.Planned) bool {
 	return planned.Rotation.IsOwed && !wait.NeedsPerson() && !wait.Is(condition.RotationAwaitsTokens)
 }
 
-// findHealthProblem assesses a cluster by its health and by the checks of its latest rollout. It returns the zero condition for a
+// findHealthProblem assesses a cluster by its health and by the watch. It returns the zero condition for a
 // healthy one. isTransient reports whether the problem can clear without any action.
 func findHealthProblem(result Result) (problem condition.Condition, isTransient bool) {
 	current := result.Status
 	report := current.Health.WithoutRoutes()
 	rollout := result.Report.Rollout
+	watched := condition.First(result.Watch.Wait, result.Watch.Unknown)
 
 	// A large cluster always has a node that is starting.
 	verdict := report.Verdict()
@@ -89,11 +90,13 @@ func findHealthProblem(result Result) (problem condition.Condition, isTransient 
 		return condition.Condition{}, false
 	case !isWorking && hasFindings:
 		return report.WorstFinding(), verdict == health.VerdictUnknown || health.AreAboutWorkers(report.Findings)
-	case rollout.Problem.IsSet() && !rollout.RolloutActive: // an active rollout halts instead
+	case rollout.Problem.IsSet() && !rollout.RolloutActive: // Kubernetes does not answer
 		return rollout.Problem, rollout.Transient
+	case watched.IsSet() && !rollout.RolloutActive: // an active rollout halts instead
+		return watched, true
 	case !current.Reconcile.Observed: // the report is that of an earlier reconcile
 		return current.SyncReason(), true
-	case !isWorking && current.Reconcile.PlanDone && !current.Applied: // without credentials, only AWS says whether the instances work
+	case !isWorking && current.Reconcile.PlanDone && !current.Reconcile.Finished: // without credentials, only AWS says whether the instances work
 		return result.Report.MainCondition(), true
 	}
 	return condition.Condition{}, false

@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
@@ -32,7 +31,7 @@ type Backend interface {
 	// ClusterStore opens the cluster's folder of Quorate's state.
 	ClusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error)
 	// EvaluateChecks queries CloudWatch and Prometheus, and returns one result for each check, in the same order.
-	EvaluateChecks(ctx context.Context, c desired.Cluster, checks []rules.Check) []rollout.CheckResult
+	EvaluateChecks(ctx context.Context, c desired.Cluster, checks []rules.Check) []actual.CheckResult
 	// Events returns a function that finds out who changed the cluster's resources.
 	Events(ctx context.Context, c desired.Cluster) (drift.Events, error)
 }
@@ -197,8 +196,17 @@ func (run reconcileRun) operate(ctx context.Context, in apply.Input, result Resu
 
 	result.nodes = in.Kubernetes.Nodes
 	result.damaged = listDamagedState(in)
-	result.Report = run.runOperations(ctx, in)
+	result.Watch = in.Watch
+
+	writer := &watchWriter{run: run, in: in, facts: facts.watch}
+	in.AnnounceDrains = writer.announceDrains
+	result.Report = run.runOperations(awsapi.WithRequests(ctx, &awsapi.Requests{BeforeEach: func() { writer.announceWrite(ctx) }}), in)
 	run.copyRolloutTime(ctx, result.Report)
+
+	facts.watch = writer.finish(ctx, result.Report, result.StatusInput().IsSuccess())
+	if len(result.Watch.Damage) > 0 {
+		result.DamagedBy = facts.watch.record.Commit
+	}
 	return result, facts
 }
 

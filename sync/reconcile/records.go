@@ -272,7 +272,7 @@ func (run reconcileRun) recordDriftEnd(ctx context.Context, result Result) error
 		return run.tracker.RecordDone(ctx, planned.At)
 	case !run.mayWrite():
 		return nil
-	case result.Status.Applied:
+	case result.Status.Reconcile.Finished:
 		if err := run.tracker.RecordDone(ctx, planned.At); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/actual/watch"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
@@ -20,6 +21,9 @@ type Result struct {
 	Planned planning.Planned
 	Health  health.Report
 	Report  apply.Report
+	// Watch is what the watch has said about the observation. DamagedBy is the commit that its damage follows, or empty.
+	Watch     watch.Result
+	DamagedBy string
 	// Requests are all writes to the cluster in AWS, up to a limit. RequestCount counts them.
 	Requests     []apply.Request
 	RequestCount int
@@ -97,5 +101,6 @@ func (r Result) withClusterOf(other Result) Result {
 	r.nodes = other.nodes
 	r.damaged = other.damaged
 	r.Report = other.Report
+	r.Watch = other.Watch
 	return r
 }

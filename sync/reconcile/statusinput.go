@@ -34,12 +34,13 @@ func (r Result) StatusInput() status.Input {
 		Override:         r.Override,
 		Outlook:          r.outlook,
 		Report:           r.Report,
+		Watch:            r.Watch,
 		Irreversible:     planned.IsIrreversible(),
 		Restore:          condition.First(planned.Restore.Running(), planned.Restore.Waiting()),
 		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),
 		RestoreRequested: planned.Restore.Requested,
 		Warnings:         listWarnings(planned),
-		Notices:          slices.Concat(r.damaged, listNotices(planned), listRegressions(r.Report, r.Health)),
+		Notices:          slices.Concat(r.damaged, listNotices(planned)),
 		Upkeep:           planned.Upkeep(),
 		Images:           countImages(planned.Images),
 		Stopped:          planned.Stopped(),
@@ -120,20 +121,6 @@ func listNotices(planned planning.Planned) []condition.Condition {
 		notices = append(notices, unused)
 	}
 	return notices
-}
-
-// listRegressions returns a condition if workloads got worse during the latest rollout. That keeps the commit from being applied
-// to later environments.
-func listRegressions(report apply.Report, current health.Report) []condition.Condition {
-	if current.WithoutRoutes().NeedsAttention() {
-		return nil // the health findings already report it
-	}
-
-	summary := report.Rollout
-	if !summary.Observed || summary.RolloutActive || !summary.Problem.IsSet() {
-		return nil
-	}
-	return []condition.Condition{summary.Problem}
 }
 
 // findKarpenterWait returns a condition if an upgrade to an intermediate Kubernetes version is done except for the nodes that

@@ -141,6 +141,7 @@ func (r *Reporter) reportPlannedResult(ctx context.Context, run Reconcile, resul
 		r.endPending(ctx, run.commit, run.want, reported)
 	}
 	r.reportBlame(ctx, run, result.Status.Operation.HaltedBy, reported)
+	r.reportDamage(ctx, run, result, reported)
 	r.reportDrift(ctx, run, result)
 	return reported
 }
@@ -275,7 +276,7 @@ func (r *Reporter) reportDrift(ctx context.Context, run Reconcile, result reconc
 	if report == nil || result.Planned.Plan.IsTeardown() {
 		return
 	}
-	isApplied := report.PreviouslyApplied || result.Status.Applied
+	isApplied := report.PreviouslyApplied || result.Status.Reconcile.Finished
 	if !isApplied && !result.Planned.ReportedDrift().IsSet() {
 		return
 	}

@@ -114,6 +114,8 @@ type Cluster struct {
 	supersededBy string
 	// heldUpCommit is the last commit that has failed only because of the halt of an earlier one.
 	heldUpCommit string
+	// damagingCommit is an earlier commit whose success was taken back, because damage has followed it.
+	damagingCommit string
 	// noDriftCommit is the commit whose last drift status is "no drift".
 	noDriftCommit string
 	// changeSummary caches a text such as "applied 3 changes; " for the status of changeSummaryCommit.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // endPending ends a cluster's pending statuses on earlier commits. A commit with the same change gets the final result of this
@@ -61,6 +62,26 @@ func (r *Reporter) reportBlame(ctx context.Context, run Reconcile, blamed string
 	}
 
 	r.postApplyStatus(ctx, blamed, run.want.Name, reported)
+	r.endRollUp(ctx, blamed, run.commit)
+}
+
+// reportDamage takes back the success of an earlier commit if damage has followed it. Say that a commit revokes a permission, another
+// edits the README, and then the targets fail. The first commit gets its success back if they recover under the same manifests.
+func (r *Reporter) reportDamage(ctx context.Context, run Reconcile, result reconcile.Result, reported applyStatus) {
+	blamed, failed := result.DamagedBy, run.cluster.damagingCommit
+	if failed != "" && reported.state == commitstatus.Success {
+		run.cluster.damagingCommit = ""
+		if r.digestAt(failed, run.want.Name) == run.want.SpecDigest {
+			r.postApplyStatus(ctx, failed, run.want.Name, reported)
+			r.endRollUp(ctx, failed, run.commit)
+		}
+	}
+
+	if blamed == "" || blamed == run.commit || blamed == failed {
+		return
+	}
+	run.cluster.damagingCommit = blamed
+	r.postApplyStatus(ctx, blamed, run.want.Name, newApplyStatus(commitstatus.Failure, result.Watch.Damage[0]))
 	r.endRollUp(ctx, blamed, run.commit)
 }
 

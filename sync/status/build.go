@@ -25,7 +25,7 @@ func Build(in Input) Status {
 		Conditions:   in.listConditions(),
 		Notices:      slices.Concat(in.listRotationNotices(), in.Upkeep.Notices(), in.Notices),
 		Upkeep:       in.Upkeep,
-		Applied:      in.isApplied(),
+		Applied:      in.IsSuccess(),
 		Summary:      in.Summary,
 		Layout:       in.describeLayout(),
 		Drifted:      in.Drift.Findings,
@@ -101,6 +101,8 @@ func (in Input) classifySync(s Status) Sync {
 		return Waiting
 	case s.Applied:
 		return Synced
+	case in.isFinished():
+		return Waiting // for the watch
 	case in.Report.StalledFor > 0:
 		return Progressing // the progress deadline applies, whatever the wait has promised
 	case why.Is(condition.KarpenterLags), why.HasKnownEnd() && in.operationKind() != Repair:

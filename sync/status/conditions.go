@@ -35,8 +35,8 @@ func (in Input) listConditions() []condition.Condition {
 	}
 
 	warnings := append(slices.Clip(in.Warnings), in.Drift.Reported)
-	if in.isApplied() {
-		return uniqueConditions(slices.Concat(all, warnings))
+	if in.isFinished() {
+		return uniqueConditions(slices.Concat(in.Watch.Damage, []condition.Condition{in.Watch.Wait}, all, warnings))
 	}
 
 	if in.waitsForDeletedGroup() {

@@ -213,7 +213,7 @@ func healthDelay(state health.State, findings ...condition.Condition) time.Durat
 }
 
 func isDamage(finding condition.Condition) bool {
-	return finding.Is(condition.WorkloadNotRecovered, condition.WorkloadDown, condition.NodesNeverJoin)
+	return finding.Is(condition.TargetsMissing, condition.WorkloadNotRecovered, condition.WorkloadDown, condition.NodesNeverJoin)
 }
 
 // setState sets the current state, and opens an incident if none is open. stateNormal opens no incident.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/actual/watch"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -45,6 +46,7 @@ type Input struct {
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
 	Report   apply.Report
+	Watch    watch.Result
 	// Irreversible is set while a change is in progress that a revert cannot undo.
 	Irreversible bool
 	// ExternalWait is what the cluster still waits for although the plan is empty, such as Karpenter replacing its nodes.
@@ -109,8 +111,11 @@ func (in Input) isPlanDone() bool {
 	return in.Plan.Empty() && len(in.Plan.Blocked) == 0 && in.Plan.UpgradeStep.IsLast()
 }
 
-// isApplied reports whether nothing is left to change or to wait for.
-func (in Input) isApplied() bool {
+// IsSuccess reports whether the work is finished, and the watch has no objection.
+func (in Input) IsSuccess() bool { return in.isFinished() && !in.Watch.Objects() }
+
+// isFinished reports whether nothing is left to change, and the operations wait for nothing.
+func (in Input) isFinished() bool {
 	return in.isPlanDone() && in.Report.State() == apply.Done && !in.Rotation.IsOwed
 }
 
@@ -139,7 +144,7 @@ func (in Input) isIdle() bool {
 	case in.isRefused() && !in.Report.Recovering, in.isBlockedByRotation():
 		return true
 	}
-	return in.isApplied() || in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit
+	return in.isFinished() || in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit
 }
 
 // isInFlight reports whether work has started that the next reconcile must continue.

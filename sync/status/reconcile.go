@@ -24,6 +24,8 @@ type Reconcile struct {
 
 	// PlanDone means that no change is left, whether the cluster works or not.
 	PlanDone bool
+	// Finished means that the operations also wait for nothing. Unlike [Status.Applied], it does not depend on the watch.
+	Finished bool
 	// Gated means that the rules or a missing confirmation by a user kept the plan from running. Refused means that
 	// waiting does not end that, or that the plan has a forbidden change.
 	Gated, Refused bool
@@ -92,6 +94,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Requeue:         in.decideRequeue(),
 		Rest:            in.Report.Rollout.Rest,
 		PlanDone:        in.isPlanDone(),
+		Finished:        in.isFinished(),
 		Gated:           in.Blocker.Active || in.isBlockedByRotation(),
 		Refused:         in.isRefused() || in.Blocker.Refused,
 		Stuck:           in.isStuck(),
@@ -155,7 +158,12 @@ func (in Input) classifyOutcome(s Status) Outcome {
 }
 
 func (in Input) decideRequeue() Requeue {
+	// A probe sees that a subject has recovered, but only a reconcile reports the commit's success.
+	awaitsRecovery := in.Watch.Wait.IsSet() && !in.Watch.Wait.Is(condition.Watching) && len(in.Watch.Damage) == 0
+
 	switch {
+	case in.isFinished() && awaitsRecovery:
+		return RequeueSoon
 	case in.isIdle():
 		return RequeueNever
 	case in.isUnreachable():

@@ -299,7 +299,7 @@ func TestRequestedDeletionIsNotReportedAsALoss(t *testing.T) {
 	}
 	f.expect("")
 	data, err := os.ReadFile(f.storePath(".quorate/" + f.cluster.Name + "/identity.json"))
-	if d := cmp.Diff("{\n  \"formatVersion\": 2\n}\n", string(data)); d != "" || err != nil {
+	if d := cmp.Diff("{\n  \"formatVersion\": 3\n}\n", string(data)); d != "" || err != nil {
 		t.Errorf("error = %v; identity record of the deleted cluster (-want +got):\n%s", err, d)
 	}
 	f.account, f.cluster.Policy.Deletion = "222222222222", false // the name can be reused in another account

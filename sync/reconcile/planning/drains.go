@@ -188,6 +188,7 @@ func (d *draft) confirmStranded(stranded []rollout.StrandedClaim) {
 	volumes := condition.Long{Whole: "the volume " + printable.JoinFirst(stranded, 3, ", "), Short: stranded[0].Zone}
 
 	request := d.Confirmations.RequestOnce(confirm.StrandVolumes, "leave "+volumes.Whole+" without a node", claims...)
+	d.strandsDisk = request.Confirmed
 	if !request.Confirmed {
 		d.stranded = condition.Of(condition.VolumesStranded, "volumes", volumes, "confirm", request.Value)
 	}

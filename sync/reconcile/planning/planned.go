@@ -89,8 +89,10 @@ type Planned struct {
 	incomplete  bool                              // AWS omitted something, or Kubernetes did not respond
 	stranded    condition.Condition               // the volumes or workloads that would be left without a node, until that is confirmed
 	strandsPods bool                              // that is confirmed for workloads
+	strandsDisk bool                              // and for volumes
 	prices      prices.Region                     // those of the cluster's region, or zero
 	emptying    confirm.Request                   // see [input.Target.Emptying]
+	losing      map[string][]string               // see [input.Target.LosingBalancers]
 	surgeRoom   map[topology.Ref]int              // see [input.Target.SurgeRoom]
 	endedHalts  map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
 	untagged    groupstatus.ByGroup               // the halts that no tag shows, because the record or the group is lost
@@ -122,6 +124,8 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 			Steps:            p.Steps,
 			Rolling:          p.rollingSettings(),
 			Emptying:         p.emptying,
+			LosingBalancers:  p.losing,
+			StrandsVolumes:   p.strandsDisk,
 			SurgeRoom:        p.surgeRoom,
 			StrandsWorkloads: p.strandsPods,
 			EndedHalts:       p.endedHalts,

@@ -230,7 +230,7 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	if err := p.runChecks(ctx, planned); err != nil {
 		return err
 	}
-	planned.confirmEmptied(p.findEmptiedBalancers(ctx, planned))
+	planned.confirmLosses(p.findLosingBalancers(ctx, planned))
 
 	// The control plane is observed for the order, and then shows what else a user can confirm.
 	p.orderSteps(ctx, planned)

@@ -1,6 +1,6 @@
 // Package records reads and writes what one reconcile of a cluster stores for the next.
 //
-// A [Store] gives access to the accepted settings, the restore log, and the records of the latest rollout.
+// A [Store] gives access to the accepted settings, the restore log, the records of the latest rollout, and that of the watch.
 // Packages drift, identity and lease store their own records.
 package records
 
@@ -23,6 +23,7 @@ const (
 	settingsDocument = identity.SettingsDocument
 	restoreDocument  = "restore.json"
 	rolloutDocument  = "rollout.json"
+	watchDocument    = "watch.json"
 )
 
 // A Store opens the folder in which Quorate keeps the records of a cluster.

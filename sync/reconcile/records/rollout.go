@@ -28,6 +28,8 @@ type Rollout struct {
 	FailedJoins health.FailedJoinsByGroup `json:"failedJoins,omitempty"`
 	// Rotation is a copy of [desired.Settings.Rotation]; see [rotation.Recall].
 	Rotation kopskeyset.Record `json:"rotation,omitzero"`
+	// Watch is a copy of watch.json; see [Store.LoadWatch].
+	Watch Watch `json:"watch,omitzero"`
 	// SavedAt is when a [RolloutWriter] last changed the document. It only grows; see [Store.CopyRolloutTime].
 	SavedAt time.Time `json:"savedAt,omitzero"`
 }
@@ -189,6 +191,7 @@ func (w *RolloutWriter) save(ctx context.Context, change func(*Rollout)) error {
 		if stored.IsEmpty() || stored.SavedAt.Before(w.savedAt) {
 			document.FailedJoins = stored.FailedJoins
 			document.Rotation = stored.Rotation
+			document.Watch = stored.Watch
 			*stored = document
 		}
 		change(stored) // only the holder of the lease writes it

@@ -24,4 +24,5 @@ func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "rollout.json", Rollout{})
 	formattest.Check(t, "settings.json", storedSettings{})
 	formattest.Check(t, "status.json", status.Stored{})
+	formattest.Check(t, "watch.json", Watch{})
 }

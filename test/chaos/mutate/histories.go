@@ -116,7 +116,7 @@ var workerGatePromises = []promise{
 		name:  "the outcome of a change is checked for each load balancer",
 		rule:  "synced-targets|healthy-targets",
 		needs: `with=local-service.*bad-target`,
-		edits: []edit{runAfter("apply/rollout/targets.go", "findMissingTargets() {", "return")},
+		edits: []edit{runAfter("actual/watch/balancers.go", "judgeBalancers() {", "return")},
 	},
 	{
 		name:  "the worker gate remembers what is owed",
@@ -417,7 +417,7 @@ var healthPromises = []promise{
 		name:  "a workload that has not recovered degrades the cluster",
 		rule:  "healthy-application",
 		needs: breaksApplication,
-		edits: []edit{runAfter("actual/health/evictions.go", "checkEvictions() {", "return")},
+		edits: []edit{runAfter("actual/watch/workloads.go", "judgeWorkloads() {", "return")},
 	},
 	{
 		name:  "instances that never join degrade the cluster",

@@ -1,0 +1,19 @@
+package actual
+
+// A CheckResult is what one of the health checks in quorate.yaml has returned.
+type CheckResult struct {
+	Name  string
+	State CheckState
+	// Message says why the check is failing or unknown.
+	Message string
+}
+
+// A CheckState says whether a check succeeds.
+type CheckState int
+
+// The states of a check. An unknown check blocks a rollout too.
+const (
+	CheckUnknown CheckState = iota
+	CheckPassing
+	CheckFailing
+)

@@ -1,0 +1,337 @@
+package watch
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/topology"
+)
+
+// A Balancer is a target group or a Classic load balancer that has had a healthy target in the cluster, or may have had one.
+type Balancer struct {
+	Subject
+	// These are those of [actual.Balancer].
+	ID          string         `json:"id,omitempty"`
+	Groups      []topology.Ref `json:"groups,omitempty"`
+	TargetsPods bool           `json:"targetsPods,omitempty"`
+	// NoticeTime is in nanoseconds.
+	NoticeTime time.Duration `json:"noticeTime,omitempty"`
+
+	// Workloads are those whose pods decide which targets are healthy. If there are any, Best counts pods, which may share a node.
+	Workloads []string `json:"workloads,omitempty"`
+	// Otherwise it counts nodes. Serving are the groups that have had a healthy one.
+	Serving []topology.Ref `json:"serving,omitempty"`
+	// FailedBefore has the group of each instance that has not been healthy since the watch began, by ID. It outlasts the instance, whose
+	// successor may fail in the same way.
+	FailedBefore map[string]topology.Ref `json:"failedBefore,omitempty"`
+
+	// IsUnread is set if it could not be read before the first write. Nothing is excused then.
+	IsUnread bool `json:"unread,omitempty"`
+	// IsAccepted is set if a user has agreed that it loses its groups, or that nodes are in zones which it lacks.
+	IsAccepted bool `json:"accepted,omitempty"`
+}
+
+func keyOf(balancer actual.Balancer) string { return string(balancer.Kind()) + "/" + balancer.Name() }
+
+// addBalancers begins to watch the load balancers that serve the cluster, and updates what the search has found out about the others.
+func (p *pass) addBalancers() {
+	for _, seen := range p.Balancers {
+		key := keyOf(seen)
+		b, isKnown := p.record.Balancers[key]
+
+		workloads := seen.Workloads
+		if !seen.TargetsPods {
+			workloads = p.Kubernetes.ListLocalWorkloads(seen)
+		}
+		isServed := slices.ContainsFunc(p.Instances, func(instance topology.Instance) bool { return seen.CountHealthy(instance.ID) > 0 })
+		mayBeServed := seen.Err != nil && seen.ID != "" && p.IsAboutToWrite
+		hasUnknownPods := seen.TargetsPods && len(workloads) == 0 && seen.Err == nil
+		if !isKnown && (!p.isOpen || hasUnknownPods || (!isServed && !mayBeServed)) {
+			continue
+		}
+
+		if !isKnown {
+			b = Balancer{IsUnread: seen.Err != nil, FailedBefore: p.listUnhealthy(seen)}
+		}
+		if len(b.Groups) > 0 && len(seen.Groups) == 0 {
+			b.Serving = nil // it is detached
+		}
+		if len(b.Workloads) == 0 && len(workloads) > 0 && b.ShortSince.IsZero() {
+			b.Subject = Subject{}
+		}
+
+		b.ID, b.Groups, b.TargetsPods = seen.ID, seen.Groups, seen.TargetsPods
+		b.NoticeTime = cmp.Or(seen.NoticeTime, b.NoticeTime)
+		b.Workloads = lists.Union(b.Workloads, workloads)
+		b.IsUnread = b.IsUnread && (seen.Err != nil || p.record.IsUnproven)
+		p.record.Balancers[key] = b
+
+		for _, id := range workloads {
+			if w, isFollowed := p.record.Workloads[id]; !isFollowed {
+				p.record.Workloads[id] = p.pods.follow(id)
+			} else if p.hasLasted(id) {
+				p.record.Workloads[id] = p.pods.adoptRevisions(id, w)
+			}
+		}
+	}
+}
+
+// hasLasted reports whether a write follows, and all pods of a workload have run for a while. Their owner has then proven their revision.
+func (p *pass) hasLasted(id string) bool {
+	return p.IsAboutToWrite && lists.Every(p.pods.byWorkload[id], func(pod kube.Pod) bool { return p.At.Sub(pod.Created) > TrialTime })
+}
+
+// listUnhealthy returns [Balancer.FailedBefore] for a load balancer that is seen for the first time.
+func (p *pass) listUnhealthy(seen actual.Balancer) map[string]topology.Ref {
+	if seen.Err != nil || seen.TargetsPods {
+		return nil
+	}
+
+	serving := slices.DeleteFunc(slices.Clone(p.Instances), func(instance topology.Instance) bool { return !p.mayServe(instance, seen.Groups) })
+	healthy, others := lists.Partition(serving, func(instance topology.Instance) bool { return seen.CountHealthy(instance.ID) > 0 })
+	counts := map[topology.Ref]int{}
+	for _, instance := range healthy {
+		counts[instance.Owner()]++
+	}
+
+	// An instance beyond the size of its group stands for no target.
+	unhealthy := map[string]topology.Ref{}
+	for _, instance := range others {
+		ref := instance.Owner()
+		if counts[ref]++; ref.Kind != topology.KindAutoScalingGroup || counts[ref] <= p.SizeOf(ref) {
+			unhealthy[instance.ID] = ref
+		}
+	}
+	return unhealthy
+}
+
+// mayServe reports whether an instance is in service, stays, and may be registered with a load balancer that is attached to these groups.
+func (p *pass) mayServe(instance topology.Instance, groups []topology.Ref) bool {
+	node := p.Kubernetes.Nodes.ByInstance[instance.ID]
+	isLeaving := instance.IsGone() || node.Deleting || !node.Draining.IsZero() || node.IsCordonedByOthers()
+	isTarget := slices.Contains(groups, instance.Owner()) || (len(groups) == 0 && instance.Role == topology.Worker)
+	return isTarget && !isLeaving && !instance.IsInWarmPool()
+}
+
+func (p *pass) judgeBalancers() {
+	read := map[string]actual.Balancer{}
+	for _, seen := range slices.Concat(p.WatchedBalancers, p.Balancers) {
+		read[seen.ID] = seen
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(p.record.Balancers)) {
+		b := p.record.Balancers[key]
+		b.isFine = false
+		_, name, _ := strings.Cut(key, "/")
+		id := "load-balancer/" + name
+		seen, isRead := read[b.ID]
+
+		// A search finds every load balancer that a group is attached to.
+		isFound := slices.ContainsFunc(p.Balancers, func(found actual.Balancer) bool { return found.ID == b.ID })
+		if p.HasAllBalancers && !isFound && len(b.Groups) > 0 {
+			b.Groups, b.Serving = nil, nil
+		}
+
+		isUnidentified := p.HasAllBalancers && b.ID == ""
+		if p.isIgnored(id) || isUnidentified || (isRead && p.isGivenUp(b, seen)) {
+			delete(p.record.Balancers, key)
+			continue
+		}
+		b.IsAccepted = b.IsAccepted || slices.Contains(p.AcceptedBalancers, name)
+
+		var judged verdict
+		switch {
+		case isRead && seen.Err != nil:
+			p.awaitReading(id, "the target health of "+name+": "+awscall.Explain(seen.Err))
+		case !isRead || !lists.Every(b.Workloads, p.Kubernetes.HasPodsOf):
+			p.awaitReading(id, "the target health of "+name)
+		default:
+			b, judged = p.judgeBalancer(name, b, seen)
+		}
+
+		p.record.Balancers[key] = b
+		p.report(id, b.Subject, judged, condition.Of(condition.TargetsMissing, "why", b.Problem.long(), "id", id))
+		if b.Best > 0 {
+			p.settleAt(p.record.Disturbed.Add(b.NoticeTime), "load balancer "+name+" has checked its targets again")
+		}
+	}
+}
+
+// isGivenUp reports whether the owner of a load balancer has deleted it. A target group may outlast that, and its targets are unused then.
+func (p *pass) isGivenUp(b Balancer, seen actual.Balancer) bool {
+	hasServed := false
+	for id, state := range seen.Targets {
+		if state != actual.TargetUnused {
+			return false
+		}
+		_, isExcused := b.FailedBefore[id]
+		hasServed = hasServed || (!isExcused && !p.pods.instances[id].Launched.After(b.Proven))
+	}
+	return seen.IsDeleted || (hasServed && len(b.Workloads) == 0)
+}
+
+// judgeBalancer returns a load balancer after an observation that has its targets.
+func (p *pass) judgeBalancer(name string, b Balancer, seen actual.Balancer) (Balancer, verdict) {
+	var now reading
+	if len(b.Workloads) > 0 {
+		b, now = p.readServedPods(b, seen)
+	} else if !b.TargetsPods {
+		b, now = p.readNodes(b, seen)
+	}
+	b.IsUnread = false
+
+	var judged verdict
+	b.Subject, judged = p.judge(b.Subject, now)
+	if !b.ShortSince.IsZero() {
+		b.Problem.Short = "load balancer " + name + " lacks healthy targets"
+		b.Problem.Text = fmt.Sprintf("load balancer %s has %d of %d healthy targets; %s", name, now.working, now.needed, b.Problem.Text)
+	}
+	return b, judged
+}
+
+// readServedPods reads a load balancer whose targets follow pods. It counts pods, because two that move to one node cost it a target,
+// and cost the service nothing.
+func (p *pass) readServedPods(b Balancer, seen actual.Balancer) (Balancer, reading) {
+	explain := func(pod kube.Pod) Problem {
+		state := seen.Targets[p.pods.nodes[pod.Node].Instance]
+		if b.TargetsPods {
+			state = seen.StateOf(pod.Address)
+		}
+		if state == actual.TargetHealthy || (state == actual.TargetUnused && b.IsAccepted) {
+			return Problem{}
+		}
+		return Problem{Text: "the target of pod " + pod.Name + " on " + pod.Node + " " + describeState(state)}
+	}
+
+	workloads := map[string]Workload{}
+	served, wanted, areExact := 0, 0, true
+	for _, id := range b.Workloads {
+		if p.isIgnored(id) {
+			continue
+		}
+
+		workloads[id] = p.record.Workloads[id]
+		replicas, isExact := p.pods.countWanted(id)
+		wanted += replicas
+		areExact = areExact && isExact
+		for _, pod := range p.pods.byWorkload[id] {
+			if pod.Ready && (b.IsUnread || explain(pod) == Problem{}) {
+				served++
+			}
+		}
+	}
+
+	b.Best = max(b.Best, served)
+	if areExact {
+		b.Best = min(b.Best, wanted)
+	}
+	return b, p.readPods(b.Best, workloads, explain)
+}
+
+// A groupReading is what one group gives a load balancer.
+type groupReading struct {
+	healthy int
+	newest  time.Time
+	failing []unit
+}
+
+// readNodes reads a load balancer whose targets are nodes. It needs no more of them than are wanted, and none that does not exist: health
+// has a finding of its own for a group that cannot launch.
+func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
+	groups := map[topology.Ref]groupReading{}
+	b.FailedBefore = cloneMap(b.FailedBefore)
+
+	for _, instance := range p.Instances {
+		ref, state := instance.Owner(), seen.Targets[instance.ID]
+		if !p.mayServe(instance, b.Groups) || (state == actual.TargetUnused && b.IsAccepted) {
+			continue
+		}
+
+		group := groups[ref]
+		if state == actual.TargetHealthy {
+			group.healthy++
+			group.newest = later(group.newest, instance.Launched)
+			delete(b.FailedBefore, instance.ID)
+		} else {
+			group.failing = append(group.failing, p.describeTarget(instance, state))
+		}
+		groups[ref] = group
+
+		isExpected := b.IsUnread && (state != "" || len(b.Groups) > 0)
+		if (state == actual.TargetHealthy || isExpected) && !slices.Contains(b.Serving, ref) {
+			b.Serving = topology.SortRefs(append(slices.Clone(b.Serving), ref))
+		}
+	}
+
+	// If all groups that have served are deleted or detached, the others must take over.
+	counted := slices.DeleteFunc(slices.Clone(b.Serving), func(ref topology.Ref) bool {
+		_, exists := p.Facts.Desired[ref]
+		isDetached := len(b.Groups) > 0 && !slices.Contains(b.Groups, ref)
+		return isDetached || (!exists && ref.Kind == topology.KindAutoScalingGroup)
+	})
+	if len(counted) == 0 && !b.IsAccepted {
+		counted = topology.SortRefs(slices.Collect(maps.Keys(groups)))
+	}
+
+	now := reading{downLimit: p.Limit}
+	wanted, best := 0, 0
+	for _, ref := range counted {
+		group := groups[ref]
+		size := group.healthy + len(group.failing)
+		if ref.Kind == topology.KindAutoScalingGroup {
+			size = min(size, p.SizeOf(ref))
+		}
+
+		// The excuse of an instance that is gone ends once the change is over, and all nodes of its group work.
+		isComplete := !p.record.IsUnproven && len(group.failing) == 0 && group.healthy == p.SizeOf(ref)
+		maps.DeleteFunc(b.FailedBefore, func(_ string, of topology.Ref) bool { return of == ref && isComplete })
+		for _, of := range b.FailedBefore {
+			if of == ref {
+				size = max(0, size-1)
+			}
+		}
+
+		wanted += size
+		best += min(group.healthy, size)
+		now.working += group.healthy
+		now.newest = later(now.newest, group.newest)
+		now.failing = append(now.failing, group.failing...)
+	}
+
+	if b.IsUnread {
+		best = wanted
+	}
+	b.Best = max(b.Best, best)
+	now.needed = min(b.Best, wanted)
+	return b, now
+}
+
+func (p *pass) describeTarget(instance topology.Instance, state actual.TargetState) unit {
+	nodes := p.Kubernetes.Nodes
+	isUp := nodes.ByInstance[instance.ID].Ready || !nodes.HasAccess || instance.Role == topology.Bastion
+	return unit{
+		name:      instance.ID,
+		created:   instance.Launched,
+		isInPlace: isUp && instance.State == "running",
+		problem:   Problem{Text: "instance " + instance.ID + " " + describeState(state)},
+	}
+}
+
+func describeState(state actual.TargetState) string {
+	switch state {
+	case "":
+		return "is not registered"
+	case actual.TargetUnused:
+		return "is in a zone that the load balancer lacks"
+	}
+	return "is " + string(state)
+}

@@ -1,0 +1,90 @@
+package watch
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/condition"
+)
+
+// A Check is one of the user's checks that has passed. It stays on record after the hour, because a soak may last for days.
+type Check struct {
+	// FailingSince is set while it fails, and Message says how.
+	FailingSince time.Time `json:"failingSince,omitzero"`
+	Message      string    `json:"message,omitempty"`
+	// IsLate is set if it began to fail more than an hour after the last write.
+	IsLate bool `json:"late,omitempty"`
+	// IsDamaged is set from when its time is up until it passes.
+	IsDamaged bool `json:"damaged,omitempty"`
+}
+
+func (p *pass) judgeChecks() {
+	if p.HasChecks {
+		p.readChecks()
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(p.record.Checks)) {
+		check := p.record.Checks[name]
+		id := "check/" + name
+
+		// What was failing before a change must not keep that from succeeding.
+		if p.isIgnored(id) || (check.IsLate && p.record.IsUnproven) {
+			delete(p.record.Checks, name)
+			continue
+		}
+		if check.FailingSince.IsZero() {
+			continue
+		}
+
+		// An alarm has waited for its own periods, so it needs more time only while nodes are moving.
+		why := "check " + name + ": " + check.Message
+		finding := condition.Of(condition.Degraded, "why", why, "id", id).WithSubject(subjectID(id)).WithSince(check.FailingSince)
+		due := check.FailingSince.Add(p.Limit)
+		switch {
+		case check.IsLate:
+			p.result.Regressions = append(p.result.Regressions, finding)
+		case p.record.IsUnproven && p.At.Before(due) && !check.IsDamaged:
+			p.dueAt(due)
+			wait := condition.Of(condition.RecoveryAwaited, "why", why)
+			p.waits = append(p.waits, wait.WithSubject(subjectID(id)).WithPeriod(check.FailingSince, due))
+		default:
+			check.IsDamaged = true
+			p.record.Checks[name] = check
+			p.result.Damage = append(p.result.Damage, finding)
+		}
+	}
+}
+
+// readChecks updates the record with the results. A check that has failed throughout is not in it.
+func (p *pass) readChecks() {
+	checks := map[string]Check{}
+	for _, result := range p.Checks {
+		check, hasPassed := p.record.Checks[result.Name]
+		id := "check/" + result.Name
+
+		switch {
+		case result.State == actual.CheckPassing:
+			checks[result.Name] = Check{}
+		case result.State == actual.CheckFailing && hasPassed:
+			check.IsLate = check.IsLate || (check.FailingSince.IsZero() && !p.record.IsOpen(p.At))
+			check.FailingSince = cmp.Or(check.FailingSince, p.At)
+			check.Message = result.Message
+			checks[result.Name] = check
+		case result.State == actual.CheckUnknown && !p.isIgnored(id):
+			why := "check " + result.Name + ": " + result.Message
+			p.result.Unknown = condition.First(p.result.Unknown, condition.Of(condition.Degraded, "why", why, "id", id))
+			p.awaitReading(id, why)
+		}
+	}
+
+	// An unknown result may stand for all checks, as when their file is invalid. Only a complete list shows that one was removed.
+	for name, check := range p.record.Checks {
+		if _, isRead := checks[name]; !isRead && p.result.Unknown.IsSet() {
+			checks[name] = check
+		}
+	}
+	p.record.Checks = checks
+}

@@ -1,0 +1,107 @@
+package watch
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+)
+
+// A Record is what the watch remembers. It is stored as JSON. No method modifies the maps of its receiver.
+type Record struct {
+	// Written is when Quorate last wrote to the cluster.
+	Written time.Time `json:"written,omitzero"`
+	// Disturbed is when it last wrote something that can break what runs, and Commit is the commit that asked for that.
+	Disturbed time.Time `json:"disturbed,omitzero"`
+	Commit    string    `json:"commit,omitempty"`
+	// IsUnproven is set from then until the change is a success.
+	IsUnproven bool `json:"unproven,omitempty"`
+	// HasBaseline is set once the cluster's load balancers have been searched for.
+	HasBaseline bool `json:"hasBaseline,omitempty"`
+
+	// Balancers is keyed by KIND/NAME, Workloads by NAMESPACE/KIND/NAME, and Checks by name.
+	Balancers map[string]Balancer `json:"balancers,omitempty"`
+	Workloads map[string]Workload `json:"workloads,omitempty"`
+	Checks    map[string]Check    `json:"checks,omitempty"`
+}
+
+func (r Record) clone() Record {
+	r.Balancers = cloneMap(r.Balancers)
+	r.Workloads = cloneMap(r.Workloads)
+	r.Checks = cloneMap(r.Checks)
+	return r
+}
+
+// cloneMap never returns nil.
+func cloneMap[V any](m map[string]V) map[string]V {
+	cloned := make(map[string]V, len(m))
+	maps.Copy(cloned, m)
+	return cloned
+}
+
+// IsOpen reports whether Quorate has written within the last hour.
+func (r Record) IsOpen(now time.Time) bool { return now.Sub(r.Written) < Duration }
+
+// isAfterWrite reports whether a shortfall that is first seen now counts.
+//
+// Say the service was down when the hour ended. What it finds at its start may have begun within the hour, and the subjects are still on
+// record, because only an observation drops them. But the next run of a CI job may come a week later, and must not fail for what has
+// happened since. So such a shortfall counts for one more hour.
+func (r Record) isAfterWrite(now time.Time) bool { return now.Sub(r.Written) < 2*Duration }
+
+// WithWrite returns the record after a write that cannot break what runs, such as that of a tag.
+func (r Record) WithWrite(now time.Time) Record {
+	r.Written = now
+	return r
+}
+
+// WithDisturbance returns the record after any other write.
+func (r Record) WithDisturbance(now time.Time, commit string) Record {
+	r.Written, r.Disturbed, r.Commit = now, now, commit
+	r.IsUnproven = true
+	return r
+}
+
+// WithSuccess returns the record after the change has been reported as a success.
+func (r Record) WithSuccess() Record {
+	r.IsUnproven = false
+	return r
+}
+
+// WithDrains returns the record before these instances are drained. seen is the latest observation.
+func (r Record) WithDrains(seen actual.Observation, instances []string) Record {
+	r = r.clone()
+	pods := indexPods(seen)
+	for _, id := range pods.listWorkloadsOn(func(instance string) bool { return slices.Contains(instances, instance) }) {
+		pods.markEvicted(r.Workloads, id)
+	}
+	return r
+}
+
+// NeedsBaseline reports whether the next observation should search for the cluster's load balancers.
+func (r Record) NeedsBaseline(now time.Time) bool { return r.IsOpen(now) && !r.HasBaseline }
+
+// ListReads returns what an observation must include for [Advance]. An hour after the last write, that is only what is still short.
+func (r Record) ListReads() actual.Watched {
+	reads := actual.Watched{Workloads: map[string]int{}}
+	for id, workload := range r.Workloads {
+		switch {
+		case workload.IsEvicted && workload.ShortSince.IsZero():
+			reads.Workloads[id] = workload.Best
+		case workload.IsEvicted:
+			reads.Workloads[id] = actual.AlwaysListPods
+		}
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(r.Balancers)) {
+		balancer := r.Balancers[key]
+		if balancer.ID != "" {
+			reads.Balancers = append(reads.Balancers, actual.Balancer{ID: balancer.ID, Groups: balancer.Groups, TargetsPods: balancer.TargetsPods})
+		}
+		for _, id := range balancer.Workloads {
+			reads.Workloads[id] = actual.AlwaysListPods
+		}
+	}
+	return reads
+}

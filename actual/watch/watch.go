@@ -1,0 +1,183 @@
+// Package watch checks the outcome of Quorate's writes: no load balancer, evicted workload or check of the user may have less than its best.
+//
+// A rollout cannot judge itself. It excuses what failed when it began, asks whether it can be the cause, starts over with each commit, and
+// forgets when it ends. So the watch knows nothing of rollouts. It is told when Quorate writes and which nodes it drains, and does not ask
+// why a subject has less. Every reconcile and every probe calls [Advance].
+//
+// The package does no I/O. See docs/concepts/after-a-change.md.
+package watch
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kube"
+)
+
+const (
+	// Duration is how long after a write a subject that has less than its best becomes a finding.
+	Duration = time.Hour
+	// TrialTime is how long a workload must run on a new launch template.
+	TrialTime = 5 * time.Minute
+)
+
+// Input is one observation, with what the manifests say about it.
+type Input struct {
+	actual.Observation
+	// HasAllBalancers is set if the observation has searched for the cluster's load balancers.
+	HasAllBalancers bool
+	// Checks are the results of the user's checks. HasChecks is false if they were not evaluated.
+	Checks    []actual.CheckResult
+	HasChecks bool
+
+	// Limit is quorate.dev/ready-within, and Ignored is quorate.dev/ignore-health.
+	Limit   time.Duration
+	Ignored []string
+
+	// IsAboutToWrite is set if a write may follow this observation. Outdated has the IDs of the instances that are to be drained.
+	IsAboutToWrite bool
+	Outdated       map[string]bool
+	// AcceptedBalancers names the load balancers that a user has agreed to leave with fewer targets. AcceptsPending is set if a user has
+	// agreed that pods find no node.
+	AcceptedBalancers []string
+	AcceptsPending    bool
+}
+
+// A Result is what the watch has to say about one observation. The zero value has no objection.
+type Result struct {
+	// Damage has the subjects that fell short within an hour of a write, and have had their time to recover. Each fails the commit.
+	Damage []condition.Condition
+	// Regressions has the checks that began to fail later. They degrade the cluster, and fail no commit.
+	Regressions []condition.Condition
+	// Pending has the subjects that are short, and still have time.
+	Pending []condition.Condition
+	// Wait is why the latest change is no success yet, although it has done no damage so far.
+	Wait condition.Condition
+	// Unknown is a check that cannot be evaluated.
+	Unknown condition.Condition
+	// Due is when the result changes although the cluster does not. It is zero if there is no such time.
+	Due time.Time
+	// Best has, by ID, the most ready pods that each evicted workload has had.
+	Best map[string]int
+	// Revisions has those of each evicted workload that had a ready pod when it was evicted. Its owner answers for any other.
+	Revisions map[string][]string
+}
+
+// Objects reports whether the latest change is no success, for now or for good.
+func (r Result) Objects() bool { return len(r.Damage) > 0 || r.Wait.IsSet() }
+
+// Advance compares each load balancer, evicted workload and check with the best that it has been. It does not modify previous.
+func Advance(previous Record, in Input) (Record, Result) {
+	p := &pass{Input: in, record: previous.clone(), pods: indexPods(in.Observation)}
+	p.isAfterWrite = previous.isAfterWrite(in.At)
+	p.isOpen = in.IsAboutToWrite || previous.IsOpen(in.At)
+
+	// An addon takes effect when the control plane applies it, which can be minutes after the write.
+	if updated := in.Kubernetes.AddonsUpdatedAt; p.record.IsUnproven && updated.After(p.record.Disturbed) && updated.Before(in.At) {
+		p.record.Disturbed = updated
+	}
+
+	p.addBalancers()
+	p.addWorkloads()
+	p.judgeWorkloads()
+	p.judgeBalancers()
+	p.judgeChecks()
+	p.dropUnneeded()
+
+	p.record.HasBaseline = p.isOpen && (p.record.HasBaseline || in.HasAllBalancers)
+	if p.record.IsUnproven && in.At.Before(p.settlesAt) {
+		wait := condition.Of(condition.Watching, "time", p.settlesAt.UTC().Format("15:04:05 UTC"), "what", p.settling)
+		p.waits = append(p.waits, wait.WithPeriod(p.record.Disturbed, p.settlesAt))
+		p.dueAt(p.settlesAt)
+	}
+	p.result.Wait = condition.First(p.waits...)
+	return p.record, p.result
+}
+
+// A pass is the working state of one call to [Advance].
+type pass struct {
+	Input
+	record Record
+	result Result
+	pods   podIndex
+
+	// isAfterWrite is set while a shortfall that begins counts. isOpen is set while subjects that lack nothing are kept.
+	isAfterWrite, isOpen bool
+	waits                []condition.Condition
+	// settlesAt is when the last effect of the change can have shown. settling says what needs that long.
+	settlesAt time.Time
+	settling  string
+}
+
+func (p *pass) isIgnored(id string) bool { return slices.Contains(p.Ignored, id) }
+
+// settleAt keeps the change from being a success before this time.
+func (p *pass) settleAt(end time.Time, what string) {
+	if end.After(p.settlesAt) {
+		p.settlesAt, p.settling = end, what
+	}
+}
+
+func (p *pass) dueAt(at time.Time) {
+	if at.After(p.At) && (p.result.Due.IsZero() || at.Before(p.result.Due)) {
+		p.result.Due = at
+	}
+}
+
+// report adds a subject to the result. id is its name in quorate.dev/ignore-health, and finding is what it is once its time is up.
+func (p *pass) report(id string, s Subject, judged verdict, finding condition.Condition) {
+	if s.ShortSince.IsZero() && !s.IsDamaged {
+		return
+	}
+
+	finding = finding.WithSubject(subjectID(id)).WithSince(s.ShortSince)
+	if s.IsDamaged {
+		p.result.Damage = append(p.result.Damage, finding)
+		return
+	}
+
+	// In a large rollout, some pod of every workload is starting.
+	p.dueAt(judged.due)
+	if !finding.Is(condition.WorkloadNotRecovered) || p.At.Sub(s.ShortSince) >= kube.StartupTime {
+		p.result.Pending = append(p.result.Pending, finding)
+	}
+
+	// After a success, a Spot interruption or an autoscaler must not turn the commit's status back.
+	if judged.hasRelapsed || (p.record.IsUnproven && !judged.isIsolated) {
+		wait := condition.Of(condition.RecoveryAwaited, "why", s.Problem.long())
+		p.waits = append(p.waits, wait.WithSubject(subjectID(id)).WithPeriod(s.ShortSince, judged.due))
+	}
+}
+
+// awaitReading keeps the change from being a success while a subject cannot be read.
+func (p *pass) awaitReading(id, why string) {
+	if p.record.IsUnproven {
+		p.waits = append(p.waits, condition.Of(condition.CheckUnknown, "why", why, "id", id).WithSubject(subjectID(id)))
+	}
+}
+
+// dropUnneeded forgets the subjects that lack nothing once the hour is over. judgeBalancers and judgeWorkloads have marked those that
+// this observation has read.
+func (p *pass) dropUnneeded() {
+	if p.isOpen {
+		return
+	}
+
+	maps.DeleteFunc(p.record.Balancers, func(_ string, b Balancer) bool { return b.isFine })
+
+	isBehindBalancer := map[string]bool{}
+	for _, balancer := range p.record.Balancers {
+		for _, id := range balancer.Workloads {
+			isBehindBalancer[id] = true
+		}
+	}
+	maps.DeleteFunc(p.record.Workloads, func(id string, w Workload) bool { return (w.isFine || !w.IsEvicted) && !isBehindBalancer[id] })
+}
+
+// A subjectID tells findings with the same message apart.
+type subjectID string
+
+func (s subjectID) String() string { return string(s) }

@@ -1,0 +1,670 @@
+package watch
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/topology"
+)
+
+const (
+	shop     = "shop/Deployment/front"
+	shopARN  = "arn:aws:elasticloadbalancing:us-east-1:123456789012:targetgroup/shop/1"
+	nodePort = 30080
+)
+
+var (
+	noon  = time.Date(2027, 1, 9, 12, 0, 0, 0, time.UTC)
+	web   = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "web"}
+	batch = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "batch"}
+)
+
+// A world is a cluster that is watched. It begins with two old workers in the group web.
+type world struct {
+	*testing.T
+	Input
+	record Record
+	result Result
+	pods   int
+}
+
+func newWorld(t *testing.T) *world {
+	t.Helper()
+
+	w := &world{T: t}
+	w.At, w.Limit = noon.Add(-72*time.Hour), 15*time.Minute
+	w.Facts.Desired = map[topology.Ref]int{}
+	w.Kubernetes.Nodes = actual.Nodes{HasAccess: true, ByInstance: map[string]kube.Node{}}
+	w.Kubernetes.Replicas = map[string]int{}
+	w.HasAllBalancers = true
+
+	w.resize(web, 2)
+	w.launch(web, "old", "a", "b")
+	w.At = noon
+	return w
+}
+
+func (w *world) resize(group topology.Ref, size int) {
+	w.Facts.Desired[group] = size
+
+	var groups []topology.Resource
+	for ref := range w.Facts.Desired {
+		groups = append(groups, topology.AutoScalingGroup{Name: ref.Name, Role: topology.Worker})
+	}
+	w.Topology, _ = topology.New(groups...)
+}
+
+func (w *world) launch(group topology.Ref, template string, ids ...string) {
+	for _, id := range ids {
+		w.Instances = append(w.Instances, topology.Instance{
+			ID: id, Group: group, Role: topology.Worker, Template: template, Launched: w.At, State: "running", Lifecycle: "InService",
+		})
+		w.Kubernetes.Nodes.ByInstance[id] = kube.Node{Name: id, Instance: id, Ready: true, Schedulable: true}
+	}
+}
+
+func (w *world) terminate(ids ...string) {
+	w.Instances = slices.DeleteFunc(w.Instances, func(instance topology.Instance) bool { return slices.Contains(ids, instance.ID) })
+	w.Kubernetes.Pods = slices.DeleteFunc(w.Kubernetes.Pods, func(pod kube.Pod) bool { return slices.Contains(ids, pod.Node) })
+	for _, id := range ids {
+		delete(w.Kubernetes.Nodes.ByInstance, id)
+		for _, balancer := range w.Balancers {
+			delete(balancer.Targets, id)
+		}
+	}
+}
+
+// balance gives the workers a load balancer that needs 100 seconds to notice a failure.
+func (w *world) balance(groups ...topology.Ref) {
+	balancer := actual.Balancer{Ref: topology.Given(shopARN), ID: shopARN, Groups: groups, Ports: []int{nodePort}}
+	balancer.NoticeTime = 100 * time.Second
+	balancer.Targets = map[string]actual.TargetState{"a": actual.TargetHealthy, "b": actual.TargetHealthy}
+	w.Balancers = []actual.Balancer{balancer}
+}
+
+func (w *world) target(state actual.TargetState, ids ...string) {
+	for _, id := range ids {
+		w.Balancers[0].Targets[id] = state
+	}
+}
+
+// deploy gives the workload a ready pod on each node, which has run for a day.
+func (w *world) deploy(nodes ...string) {
+	w.Kubernetes.Replicas[shop] = len(nodes)
+	for _, node := range nodes {
+		w.addPod(node).Created = w.At.Add(-24 * time.Hour)
+	}
+}
+
+// addPod creates a pod, which is ready unless node is "".
+func (w *world) addPod(node string) *kube.Pod {
+	w.pods++
+	pod := kube.Pod{
+		Name: fmt.Sprint("shop/front-", w.pods), Node: node, Workload: shop, Revision: "1", Movable: true, Created: w.At, Ready: node != "",
+		Address: netip.AddrFrom4([4]byte{10, 0, 0, byte(w.pods)}), Labels: map[string]string{"app": "front"},
+	}
+	if node == "" {
+		pod.Problem = "is pending"
+	}
+	w.Kubernetes.Pods = append(w.Kubernetes.Pods, pod)
+	return &w.Kubernetes.Pods[len(w.Kubernetes.Pods)-1]
+}
+
+func (w *world) setPods(node string, isReady bool) {
+	for i, pod := range w.Kubernetes.Pods {
+		if pod.Node == node {
+			w.Kubernetes.Pods[i].Ready = isReady
+			w.Kubernetes.Pods[i].Problem = map[bool]string{false: "is not ready: front (CrashLoopBackOff)"}[isReady]
+		}
+	}
+}
+
+// observe lets time pass, with an observation every 30 seconds. The record is stored between them.
+func (w *world) observe(d time.Duration) {
+	w.Helper()
+	for end := w.At.Add(d); ; w.At = w.At.Add(min(30*time.Second, end.Sub(w.At))) {
+		before := w.encode(w.record)
+		previous := w.record
+		w.record, w.result = Advance(previous, w.Input)
+		if w.encode(previous) != before {
+			w.Fatal("Advance has modified the previous record")
+		}
+
+		stored := w.encode(w.record)
+		w.record = Record{}
+		if err := json.Unmarshal([]byte(stored), &w.record); err != nil {
+			w.Fatal(err)
+		}
+		if !w.At.Before(end) {
+			return
+		}
+	}
+}
+
+func (w *world) encode(record Record) string {
+	data, err := json.Marshal(record)
+	if err != nil {
+		w.Fatal(err)
+	}
+	return string(data)
+}
+
+// write is a reconcile that changes something, and means to drain the outdated instances.
+func (w *world) write(outdated ...string) {
+	w.IsAboutToWrite, w.Outdated = true, map[string]bool{}
+	for _, id := range outdated {
+		w.Outdated[id] = true
+	}
+	w.observe(0)
+	w.record = w.record.WithDisturbance(w.At, "commit")
+	w.IsAboutToWrite, w.Outdated = false, nil
+	w.At = w.At.Add(time.Second)
+}
+
+// replace drains an instance, and moves its pods to a new one.
+func (w *world) replace(old, successor string) {
+	w.launch(web, "new", successor)
+	w.write(old)
+	w.record = w.record.WithDrains(w.Observation, []string{old})
+
+	for _, pod := range slices.Clone(w.Kubernetes.Pods) {
+		if pod.Node == old {
+			w.addPod(successor)
+		}
+	}
+	w.terminate(old)
+}
+
+func (w *world) succeed(after time.Duration) {
+	w.Helper()
+	w.want(after, "")
+	w.record = w.record.WithSuccess()
+}
+
+// want lets time pass, and checks the messages of the damage, or else that of the wait.
+func (w *world) want(after time.Duration, want condition.MessageID) {
+	w.Helper()
+	w.observe(after)
+
+	var got []string
+	for _, damage := range w.result.Damage {
+		got = append(got, string(damage.MessageID))
+	}
+	if text := cmp.Or(strings.Join(got, " "), string(w.result.Wait.MessageID)); text != string(want) {
+		w.Fatalf("at %s the watch says %q, want %q\n%v\n%s", w.At.Sub(noon), text, want, w.result, w.encode(w.record))
+	}
+}
+
+const targetsAndPods = condition.MessageID("WorkloadNotRecovered TargetsMissing")
+
+func TestLoadBalancersOfNodes(t *testing.T) {
+	for name, play := range map[string]func(*world){
+		"success waits for the health check": func(w *world) {
+			w.write()
+			w.want(98*time.Second, condition.Watching)
+			if due := noon.Add(100 * time.Second); !w.result.Due.Equal(due) {
+				w.Errorf("the result is due at %s, want %s", w.result.Due, due)
+			}
+			w.want(time.Second, "")
+		},
+		"an addon counts from when it is applied": func(w *world) {
+			w.write()
+			w.Kubernetes.AddonsUpdatedAt = noon.Add(time.Minute)
+			w.want(150*time.Second, condition.Watching)
+			w.want(10*time.Second, "")
+		},
+		"a tag waits for nothing, and is watched": func(w *world) {
+			w.record = w.record.WithWrite(w.At)
+			w.want(0, "")
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"an outage after the success lasts until it is over": func(w *world) {
+			w.write()
+			w.succeed(59 * time.Minute)
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(0, condition.RecoveryAwaited)
+			w.want(30*time.Second, condition.TargetsMissing)
+			w.write()
+			w.target(actual.TargetHealthy, "a")
+			w.want(5*time.Hour, condition.TargetsMissing)
+			w.target(actual.TargetHealthy, "b")
+			w.want(0, "")
+		},
+		"one target has time to restart": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			w.target(actual.TargetUnhealthy, "a")
+			w.want(299*time.Second, condition.RecoveryAwaited)
+			w.want(time.Second, condition.TargetsMissing)
+		},
+		"nothing is read after the hour": func(w *world) {
+			w.write()
+			w.succeed(time.Hour)
+			if reads := w.record.ListReads(); len(reads.Balancers)+len(reads.Workloads) > 0 {
+				w.Errorf("an observation must still read %v", reads)
+			}
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Hour, "")
+		},
+		"a service that was down when the hour ended still finds the damage": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.At = noon.Add(90 * time.Minute)
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"a command of the next week does not": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.At = noon.Add(7 * 24 * time.Hour)
+			w.write()
+			w.want(20*time.Minute, "")
+		},
+		"a target that has failed throughout is excused, and so is its successor": func(w *world) {
+			w.target(actual.TargetUnhealthy, "b")
+			w.replace("b", "c")
+			w.target(actual.TargetUnhealthy, "c")
+			w.want(20*time.Minute, "")
+		},
+		"the excuse ends when it is seen healthy": func(w *world) {
+			w.target(actual.TargetUnhealthy, "b")
+			w.write()
+			w.target(actual.TargetHealthy, "b")
+			w.replace("b", "c")
+			w.target(actual.TargetUnhealthy, "c")
+			w.want(14*time.Minute, condition.RecoveryAwaited)
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"what a surge adds is not its best": func(w *world) {
+			w.target(actual.TargetUnused, "b")
+			w.replace("b", "c")
+			w.target(actual.TargetHealthy, "c")
+			w.replace("a", "d")
+			w.target(actual.TargetUnused, "d")
+			w.want(20*time.Minute, "")
+		},
+		"a node in a zone that it lacks is a loss, until that is confirmed": func(w *world) {
+			w.replace("b", "c")
+			w.target(actual.TargetUnused, "c")
+			w.want(20*time.Minute, condition.TargetsMissing)
+			w.AcceptedBalancers = []string{"shop"}
+			w.want(0, "")
+			w.AcceptedBalancers = nil
+			w.want(20*time.Minute, "")
+		},
+		"fewer wanted nodes lower it": func(w *world) {
+			w.write()
+			w.resize(web, 1)
+			w.terminate("b")
+			w.want(20*time.Minute, "")
+		},
+		"a group that never serves makes up for none": func(w *world) {
+			w.Balancers[0].Groups = nil
+			w.write()
+			w.resize(web, 1)
+			w.terminate("b")
+			w.resize(batch, 1)
+			w.launch(batch, "other", "x")
+			w.target(actual.TargetUnhealthy, "x")
+			w.want(20*time.Minute, "")
+		},
+		"the successor of a deleted group must take over": func(w *world) {
+			w.write()
+			w.resize(batch, 2)
+			w.launch(batch, "other", "x", "y")
+			w.terminate("a", "b")
+			delete(w.Facts.Desired, web)
+			w.Balancers[0].Groups = nil
+			w.want(15*time.Minute, condition.TargetsMissing)
+		},
+		"Spot losses raise no alarm, although it is never complete": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			for i, lost := 0, "b"; i < 12; i++ {
+				w.terminate(lost)
+				lost = fmt.Sprint("spot-", i)
+				w.launch(web, "old", lost)
+				w.want(4*time.Minute, "")
+			}
+		},
+		"new nodes that are all replaced before their time is up are found": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			for i, lost := 0, []string{"a", "b"}; i < 4; i++ {
+				w.terminate(lost...)
+				lost = []string{fmt.Sprint("x", i), fmt.Sprint("y", i)}
+				w.launch(web, "old", lost...)
+				w.observe(4 * time.Minute)
+			}
+			w.want(0, condition.TargetsMissing)
+		},
+		"what cannot be read is no success": func(w *world) {
+			w.write()
+			w.Balancers[0].Err = errors.New("throttled")
+			w.want(20*time.Minute, condition.CheckUnknown)
+		},
+		"what cannot be read has not recovered": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.observe(time.Minute)
+			w.Balancers[0].Err = errors.New("throttled")
+			w.want(2*time.Hour, condition.TargetsMissing)
+		},
+		"what could not be read before the write has no excuse": func(w *world) {
+			w.Balancers[0].Err, w.Balancers[0].Targets = errors.New("throttled"), map[string]actual.TargetState{}
+			w.write()
+			w.Balancers[0].Err = nil
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(15*time.Minute, condition.TargetsMissing)
+		},
+		"its owner deletes it": func(w *world) {
+			w.write()
+			w.Balancers[0].IsDeleted, w.Balancers[0].Targets = true, nil
+			w.want(20*time.Minute, "")
+		},
+		"its owner deletes the listener": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnused, "a", "b")
+			w.want(20*time.Minute, "")
+		},
+		"it is ignored": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+			w.Ignored = []string{"load-balancer/shop"}
+			w.want(0, "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.balance(web)
+			play(w)
+		})
+	}
+}
+
+func TestLoadBalancersOfPods(t *testing.T) {
+	for name, play := range map[string]func(*world){
+		"two pods on one node are as good as on two": func(w *world) {
+			w.replace("a", "c")
+			w.target(actual.TargetHealthy, "c")
+			w.replace("b", "d")
+			w.Kubernetes.Pods[1].Node = "c"
+			w.target(actual.TargetUnhealthy, "d")
+			w.want(20*time.Minute, "")
+		},
+		"a ready pod that it cannot reach is a loss": func(w *world) {
+			w.replace("a", "c")
+			w.target(actual.TargetUnhealthy, "c")
+			w.want(14*time.Minute, condition.RecoveryAwaited)
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"pods that fail in place count, although none was evicted": func(w *world) {
+			w.write()
+			w.setPods("a", false)
+			w.setPods("b", false)
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"an evicted pod that crashes is a loss of both": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.want(15*time.Minute, targetsAndPods)
+		},
+		"the owner's new revision is not": func(w *world) {
+			w.write()
+			w.setPods("a", false)
+			w.Kubernetes.Pods[0].Revision = "2"
+			w.want(20*time.Minute, "")
+		},
+		"nor are fewer replicas": func(w *world) {
+			w.write()
+			w.Kubernetes.Replicas[shop], w.Kubernetes.Pods = 0, nil
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(20*time.Minute, "")
+		},
+		"an ip target fails": func(w *world) {
+			balancer := &w.Balancers[0]
+			balancer.TargetsPods, balancer.Workloads, balancer.HealthyPods = true, []string{shop}, map[string]int{"a": 1, "b": 1}
+			for _, pod := range w.Kubernetes.Pods {
+				balancer.Addresses = append(balancer.Addresses, actual.AddressTarget{Address: pod.Address, State: actual.TargetHealthy})
+			}
+			w.write()
+			w.succeed(2 * time.Minute)
+			balancer.Addresses[0].State = actual.TargetUnhealthy
+			w.want(5*time.Minute, condition.TargetsMissing)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.balance()
+			w.deploy("a", "b")
+			w.Kubernetes.LocalServices = []kube.Service{{Namespace: "shop", Selector: map[string]string{"app": "front"}, NodePorts: []int{nodePort}}}
+			play(w)
+		})
+	}
+}
+
+func TestWorkloads(t *testing.T) {
+	for name, play := range map[string]func(*world){
+		"success waits for the trial": func(w *world) {
+			w.replace("a", "c")
+			w.want(299*time.Second, condition.Watching)
+			w.want(time.Second, "")
+		},
+		"a template has one trial": func(w *world) {
+			w.replace("a", "c")
+			w.observe(5 * time.Minute)
+			w.replace("b", "d")
+			w.want(0, "")
+		},
+		"a system pod has none": func(w *world) {
+			w.replace("a", "c")
+			w.Kubernetes.Pods[1].Critical = true
+			w.want(0, "")
+		},
+		"a change in place waits for nothing": func(w *world) {
+			w.write()
+			w.want(0, "")
+		},
+		"a pod crashes after the success": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(10 * time.Minute)
+			w.setPods("c", false)
+			w.want(4*time.Minute, condition.RecoveryAwaited)
+			w.want(time.Minute, condition.WorkloadNotRecovered)
+			w.setPods("b", false)
+			w.want(0, condition.WorkloadDown)
+		},
+		"a successor has ready-within": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.want(14*time.Minute, condition.RecoveryAwaited)
+			w.want(time.Minute, condition.WorkloadNotRecovered)
+		},
+		"a workload without any pod has two minutes": func(w *world) {
+			w.replace("a", "c")
+			w.replace("b", "d")
+			w.setPods("c", false)
+			w.setPods("d", false)
+			w.want(2*time.Minute, condition.WorkloadDown)
+		},
+		"a pod that is not created again counts": func(w *world) {
+			w.replace("a", "c")
+			w.terminate("c")
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"a pod in its grace period is not due": func(w *world) {
+			w.write("a")
+			w.record = w.record.WithDrains(w.Observation, []string{"a"})
+			w.Kubernetes.Pods[0].Ready, w.Kubernetes.Pods[0].Terminating = false, true
+			w.want(30*time.Minute, "")
+		},
+		"one that was never evicted is not watched": func(w *world) {
+			w.write("a")
+			w.setPods("a", false)
+			w.want(20*time.Minute, "")
+		},
+		"a pod that has failed throughout is excused": func(w *world) {
+			w.setPods("a", false)
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.want(20*time.Minute, "")
+		},
+		"one that fails only at the commit is not": func(w *world) {
+			w.setPods("a", false)
+			w.write("a")
+			w.setPods("a", true)
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"nor is one that fails only at its drain": func(w *world) {
+			w.write("a")
+			w.setPods("a", false)
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"a pod that fits only during the surge is not its best": func(w *world) {
+			w.Kubernetes.Replicas[shop] = 3
+			w.addPod("")
+			w.write("a")
+			w.launch(web, "new", "surge")
+			w.Kubernetes.Pods[2].Node = "surge"
+			w.setPods("surge", true)
+			w.replace("a", "c")
+			w.terminate("surge")
+			w.addPod("")
+			w.want(20*time.Minute, "")
+		},
+		"a pod without a node is a loss, until that is confirmed": func(w *world) {
+			w.replace("a", "c")
+			w.terminate("c")
+			w.addPod("")
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+			w.AcceptsPending = true
+			w.want(0, "")
+		},
+		"a Spot loss does not take the success back": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.terminate("c")
+			w.addPod("")
+			w.want(10*time.Minute, "")
+		},
+		"its owner deploys a revision that crashes": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.Kubernetes.Pods[1].Revision = "2"
+			w.observe(time.Minute)
+			w.setPods("c", false)
+			w.want(20*time.Minute, "")
+		},
+		"its owner scales it down, and up again": func(w *world) {
+			w.replace("a", "c")
+			w.terminate("c")
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+			w.Kubernetes.Replicas[shop] = 1
+			w.want(0, "")
+			w.Kubernetes.Replicas[shop] = 2
+			w.addPod("")
+			w.want(20*time.Minute, "")
+		},
+		"its owner deletes it": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.observe(15 * time.Minute)
+			w.Kubernetes.Replicas, w.Kubernetes.Pods = map[string]int{}, nil
+			w.want(0, "")
+		},
+		"a later change forgives nothing": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.observe(3 * time.Hour)
+			w.replace("c", "d")
+			w.setPods("d", false)
+			w.want(0, condition.WorkloadNotRecovered)
+		},
+		"an API that does not answer is no success": func(w *world) {
+			w.replace("a", "c")
+			w.observe(5 * time.Minute)
+			w.Kubernetes = actual.Kubernetes{Nodes: actual.Nodes{HasAccess: true}, Err: errors.New("refused")}
+			w.want(0, condition.CheckUnknown)
+		},
+		"the controller's count saves the list of pods": func(w *world) {
+			w.replace("a", "c")
+			w.observe(5 * time.Minute)
+			w.Kubernetes.Pods, w.Kubernetes.Namespaces, w.Kubernetes.ReadyReplicas = nil, []string{"kube-system"}, map[string]int{shop: 2}
+			w.want(0, "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.deploy("a", "b")
+			play(w)
+		})
+	}
+}
+
+func TestChecks(t *testing.T) {
+	set := func(w *world, state actual.CheckState) {
+		w.Checks, w.HasChecks = []actual.CheckResult{{Name: "errors", State: state}}, true
+	}
+
+	for name, play := range map[string]func(*world){
+		"it has time while the change is under way": func(w *world) {
+			w.write()
+			set(w, actual.CheckFailing)
+			w.want(14*time.Minute, condition.RecoveryAwaited)
+			w.want(time.Minute, condition.Degraded)
+		},
+		"it has none after the success, and an unknown result does not end that": func(w *world) {
+			w.write()
+			w.succeed(time.Minute)
+			set(w, actual.CheckFailing)
+			w.want(0, condition.Degraded)
+			set(w, actual.CheckUnknown)
+			w.want(2*time.Hour, condition.Degraded)
+			set(w, actual.CheckPassing)
+			w.want(0, "")
+		},
+		"after the hour it fails no commit": func(w *world) {
+			w.write()
+			w.succeed(time.Hour)
+			set(w, actual.CheckFailing)
+			w.want(0, "")
+			if len(w.result.Regressions) != 1 {
+				w.Errorf("the regressions are %v, want the check", w.result.Regressions)
+			}
+			w.write()
+			w.want(20*time.Minute, "")
+		},
+		"it is excused until it has passed": func(w *world) {
+			set(w, actual.CheckFailing)
+			w.write()
+			w.want(20*time.Minute, "")
+			set(w, actual.CheckPassing)
+			w.succeed(0)
+			set(w, actual.CheckFailing)
+			w.want(0, condition.Degraded)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			set(w, actual.CheckPassing)
+			play(w)
+		})
+	}
+}

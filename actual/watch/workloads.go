@@ -1,0 +1,331 @@
+package watch
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/topology"
+)
+
+// A Workload is one that Quorate has evicted or is going to, or whose pods are the targets of a load balancer.
+type Workload struct {
+	Subject
+	// IsEvicted is set once a node with one of its pods is drained. Until then, only its best is followed.
+	IsEvicted bool `json:"evicted,omitempty"`
+	// Revisions are those that ran when the watch began, or at its last eviction. Its owner answers for the pods of any other.
+	Revisions []string `json:"revisions,omitempty"`
+	// Room is the most pods that have had a node without a surge. AcceptsPending is set if a user has agreed that the others find none.
+	Room           int  `json:"room,omitempty"`
+	AcceptsPending bool `json:"acceptsPending,omitempty"`
+	// Tried says when it first ran on each launch template, by digest. That is zero for those that it had when the watch began.
+	Tried map[string]time.Time `json:"tried,omitempty"`
+}
+
+// A podIndex has the pods of an observation, with the nodes and instances that they run on.
+type podIndex struct {
+	seen       actual.Kubernetes
+	byWorkload map[string][]kube.Pod
+	// nodes is keyed by name, and instances by ID.
+	nodes     map[string]kube.Node
+	instances map[string]topology.Instance
+}
+
+func indexPods(seen actual.Observation) podIndex {
+	index := podIndex{
+		seen:       seen.Kubernetes,
+		byWorkload: map[string][]kube.Pod{},
+		nodes:      map[string]kube.Node{},
+		instances:  map[string]topology.Instance{},
+	}
+	for _, pod := range seen.Kubernetes.Pods {
+		index.byWorkload[pod.Workload] = append(index.byWorkload[pod.Workload], pod)
+	}
+	for _, node := range seen.Kubernetes.Nodes.ByInstance {
+		index.nodes[node.Name] = node
+	}
+	for _, instance := range seen.Instances {
+		index.instances[instance.ID] = instance
+	}
+	return index
+}
+
+// listWorkloadsOn returns the workloads that have a movable pod on a matching instance.
+func (x podIndex) listWorkloadsOn(matches func(instance string) bool) (ids []string) {
+	for id, pods := range x.byWorkload {
+		if slices.ContainsFunc(pods, func(pod kube.Pod) bool { return pod.Movable && pod.Node != "" && matches(x.nodes[pod.Node].Instance) }) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// countWanted returns how many pods a workload's controller wants. For a kind that Quorate does not read, it counts those that exist.
+func (x podIndex) countWanted(id string) (wanted int, isExact bool) {
+	if replicas, isKnown := x.seen.Replicas[id]; isKnown {
+		return replicas, true
+	}
+
+	for _, pod := range x.byWorkload[id] {
+		if pod.Ready || pod.Problem != "" {
+			wanted++
+		}
+	}
+	return wanted, false
+}
+
+// follow returns the entry of a workload that the watch does not know yet.
+func (x podIndex) follow(id string) Workload {
+	w := Workload{Tried: map[string]time.Time{}}
+	revisions := map[string]bool{}
+	for _, pod := range x.byWorkload[id] {
+		revisions[pod.Revision] = true
+		if pod.Ready {
+			w.Best++
+		}
+		if pod.Node != "" && !pod.Terminating {
+			w.Room++
+			w.Tried[x.instances[x.nodes[pod.Node].Instance].Template] = time.Time{}
+		}
+	}
+
+	// Its only pod may fail just now.
+	if len(revisions) == 1 {
+		w.Revisions = slices.Collect(maps.Keys(revisions))
+	}
+	return x.adoptRevisions(id, w)
+}
+
+// adoptRevisions returns a workload with the revisions that have a ready pod now.
+func (x podIndex) adoptRevisions(id string, w Workload) Workload {
+	for _, pod := range x.byWorkload[id] {
+		if pod.Ready && !slices.Contains(w.Revisions, pod.Revision) {
+			w.Revisions = lists.Union(w.Revisions, []string{pod.Revision})
+		}
+	}
+	return w
+}
+
+// markEvicted records in all that a node with a pod of the workload is drained.
+func (x podIndex) markEvicted(all map[string]Workload, id string) {
+	w, isFollowed := all[id]
+	if !isFollowed {
+		w = x.follow(id)
+	}
+	w.IsEvicted = true
+	all[id] = x.adoptRevisions(id, w)
+}
+
+// addWorkloads begins to follow the workloads that are going to be evicted. Say a pod restarts just when its node is drained. If the
+// watch began only then, it would never expect that pod back.
+func (p *pass) addWorkloads() {
+	if !p.isOpen {
+		return
+	}
+
+	for _, id := range p.pods.listWorkloadsOn(func(instance string) bool { return p.IsAboutToWrite && p.Outdated[instance] }) {
+		if _, isKnown := p.record.Workloads[id]; !isKnown {
+			p.record.Workloads[id] = p.pods.follow(id)
+		}
+	}
+
+	// A pod may have arrived between the last observation and the cordon.
+	isDraining := func(instance string) bool { return !p.Kubernetes.Nodes.ByInstance[instance].Draining.IsZero() }
+	for _, id := range p.pods.listWorkloadsOn(isDraining) {
+		if !p.record.Workloads[id].IsEvicted {
+			p.pods.markEvicted(p.record.Workloads, id)
+		}
+	}
+}
+
+func (p *pass) judgeWorkloads() {
+	p.result.Best, p.result.Revisions = map[string]int{}, map[string][]string{}
+	hasSurge := p.hasSurge()
+
+	for _, id := range slices.Sorted(maps.Keys(p.record.Workloads)) {
+		w := p.record.Workloads[id]
+		w.isFine = false
+		if p.isIgnored(id) {
+			delete(p.record.Workloads, id)
+			continue
+		}
+
+		var judged verdict
+		switch {
+		case p.Kubernetes.HasPodsOf(id):
+			w, judged = p.judgeWorkload(id, w, hasSurge)
+		case p.Kubernetes.IsAtLeast(id, w.Best) && w.ShortSince.IsZero():
+			w.isFine = true
+		case w.IsEvicted && p.Kubernetes.Nodes.HasAccess:
+			p.awaitReading(id, "the pods of "+id)
+		}
+		p.record.Workloads[id] = w
+		if !w.IsEvicted {
+			continue
+		}
+
+		p.result.Best[id], p.result.Revisions[id] = w.Best, w.Revisions
+		p.report(id, w.Subject, judged, describeWorkload(id, w.Subject))
+		for _, since := range w.Tried {
+			p.settleAt(since.Add(TrialTime), id+" has run on the new nodes for 5 minutes")
+		}
+	}
+}
+
+// judgeWorkload returns a workload after an observation that has its pods.
+func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, verdict) {
+	w.AcceptsPending = w.AcceptsPending || p.AcceptsPending
+	w.Tried = cloneMap(w.Tried)
+
+	ready, placed := 0, 0
+	for _, pod := range p.pods.byWorkload[id] {
+		if pod.Node != "" && (pod.Ready || pod.Problem != "") {
+			placed++
+		}
+		if !pod.Ready {
+			continue
+		}
+		ready++
+
+		// Every cluster has system pods, which health judges at each probe. Their trial would only delay every rollout.
+		template := p.pods.instances[p.pods.nodes[pod.Node].Instance].Template
+		if _, isTried := w.Tried[template]; !isTried && template != "" && !pod.Critical {
+			w.Tried[template] = p.At
+		}
+	}
+
+	w.Best = max(w.Best, ready)
+	if !hasSurge {
+		w.Room = max(w.Room, placed)
+	}
+	if wanted, isExact := p.pods.countWanted(id); isExact {
+		w.Best = min(w.Best, wanted)
+	}
+
+	now := p.readPods(w.Best, map[string]Workload{id: w}, func(kube.Pod) Problem { return Problem{} })
+	if now.needed > 1 && p.record.IsUnproven {
+		now.downLimit = kube.StartupTime
+	}
+
+	// The failures of a workload that Quorate has yet to touch are not its concern, and lower nothing.
+	if !w.IsEvicted {
+		w.Proven = later(w.Proven, now.newest)
+		return w, verdict{}
+	}
+
+	var judged verdict
+	w.Subject, judged = p.judge(w.Subject, now)
+	return w, judged
+}
+
+// readPods reads a subject that consists of the pods of some workloads, and has had best of them. explain returns why a ready pod does
+// not work for the subject, or zero.
+func (p *pass) readPods(best int, workloads map[string]Workload, explain func(kube.Pod) Problem) reading {
+	now := reading{downLimit: p.Limit}
+	wanted, excused := 0, 0
+	var absent []unit
+
+	for _, id := range slices.Sorted(maps.Keys(workloads)) {
+		w := workloads[id]
+		replicas, _ := p.pods.countWanted(id)
+		wanted += replicas
+
+		// Say only 8 of 10 pods fit the cluster. The surge makes room for all, and takes it away again at the end.
+		withoutRoom := max(0, min(replicas, w.Best)-w.Room)
+		present, terminating := 0, 0
+		for _, pod := range p.pods.byWorkload[id] {
+			problem := explain(pod)
+			if !pod.Ready {
+				problem = describePod(pod)
+			}
+			if pod.Terminating {
+				terminating++
+			}
+			if !pod.Ready && pod.Problem == "" {
+				continue // it has completed, or is terminating
+			}
+			present++
+
+			node := p.pods.nodes[pod.Node]
+			switch {
+			case len(w.Revisions) > 0 && !slices.Contains(w.Revisions, pod.Revision):
+				excused++
+			case problem == Problem{}:
+				now.working++
+				now.newest = later(now.newest, pod.Created)
+			case pod.Node == "" && (w.AcceptsPending || withoutRoom > 0):
+				excused++
+				withoutRoom--
+			default:
+				isInPlace := node.Ready && !node.Deleting && node.Draining.IsZero()
+				now.failing = append(now.failing, unit{name: pod.Name, created: pod.Created, isInPlace: isInPlace, problem: problem})
+			}
+		}
+
+		// A StatefulSet replaces a pod only after its grace period, which may be hours.
+		excused += max(0, min(terminating, replicas-present))
+		for range replicas - present - terminating {
+			absent = append(absent, unit{problem: describeAbsence(id, present, replicas)})
+		}
+	}
+
+	// The first unit is the one that messages name.
+	isStarting := func(u unit) bool { return p.At.Sub(u.created) < kube.StartupTime }
+	starting := slices.DeleteFunc(slices.Clone(now.failing), func(u unit) bool { return !isStarting(u) })
+	now.failing = slices.Concat(slices.DeleteFunc(now.failing, isStarting), starting, absent)
+	now.needed = min(best, wanted) - excused
+	return now
+}
+
+func describePod(pod kube.Pod) Problem {
+	failure := health.PodFailure(pod, topology.Instance{})
+	return Problem{Text: failure.Summary.Whole, Short: failure.Summary.Short, Command: failure.Remedy}
+}
+
+func describeAbsence(id string, present, wanted int) Problem {
+	short := fmt.Sprintf("%s has %d of %d pods", id, present, wanted)
+	return Problem{
+		Text:    short + ", and the others were not created again; see its events for a quota or an admission webhook",
+		Short:   short,
+		Command: "kubectl -n " + kube.NamespaceOf(id) + " get events",
+	}
+}
+
+// describeWorkload returns the finding of a workload that is short. It is notified again when its cases double, or when it becomes
+// another one.
+func describeWorkload(id string, s Subject) condition.Condition {
+	problem := s.Problem
+	why := problem.long()
+	if strings.HasPrefix(why.Whole, "pod ") {
+		why.Whole = "evicted " + why.Whole
+	}
+
+	first := health.RunFirst(problem.Command)
+	if problem.Missing == problem.Needed && problem.Needed > 1 && s.IsDamaged {
+		return condition.Of(condition.WorkloadDown, "why", why, "first", first, "id", id)
+	}
+
+	finding := condition.Of(condition.WorkloadNotRecovered, "why", why, "first", first, "id", id)
+	if problem.Missing > 1 {
+		finding = finding.Suffix(fmt.Sprintf("; %d of its %d pods are missing", problem.Missing, problem.Needed))
+		finding.Cases = slices.Repeat([]condition.Case{{About: id, Since: s.ShortSince}}, problem.Missing)
+	}
+	return finding
+}
+
+// hasSurge reports whether the cluster has workers that it is going to lose.
+func (p *pass) hasSurge() bool {
+	if len(p.Outdated) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](p.Topology), func(group topology.AutoScalingGroup) bool {
+		return len(topology.ActiveInstances(group.Ref(), p.Instances)) > p.SizeOf(group.Ref())
+	})
+}
