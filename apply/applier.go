@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/kopskeyset"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // Etcd probes etcd members and transfers leadership. [etcdclient.Prober] implements it. An implementation that is also a
@@ -83,6 +84,9 @@ type Input struct {
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 	Maintenance etcd.MaintenancePolicy
 
+	// OnlyRejoins, if set, limits the run to [rollout.Rejoin] for these resources.
+	OnlyRejoins []topology.Ref
+
 	// CheckGrowthPause, if set, replaces [Config.CheckPause] for [input.Cluster.Growth].
 	CheckGrowthPause disruption.PauseCheck
 
@@ -115,6 +119,10 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	e := newExecutor(a.cfg, reader, in)
 
 	ctx = awscall.WithoutPermit(ctx)
+	if len(in.OnlyRejoins) > 0 {
+		return e.rejoinGroups(ctx)
+	}
+
 	report := e.runOperations(ctx)
 	return e.concludeBackstops(ctx, report)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -41,6 +42,11 @@ func (e *executor) growWorkers(ctx context.Context) (outcomes []Outcome) {
 		}
 
 		out := r.RunOne(ctx, change.Ref, change.Effect, func(ctx context.Context, out *Outcome) error {
+			// A worker that launched now would never join, and would count as capacity until the commit may proceed.
+			if change.Has("min") && e.in.LetsJoinAgain(e.in.Proposed.Plan.Change(change.Ref)) {
+				return condition.Wait(condition.Of(condition.GroupsShutOut, "groups", rollout.DescribeShutOut(e.in.Cluster, change.Ref)))
+			}
+
 			ctx = e.withTurnPermits(ctx, change, rollout.ScopeNone)
 			return e.execute(ctx, "rollout", action.Do(act), out)
 		})

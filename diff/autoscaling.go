@@ -27,16 +27,57 @@ var autoScalingGroupFields = []fieldComparator{
 	exactTags,
 }
 
-// OldTemplateCannotJoin reports whether workers launched from the group's current template can no longer join once the control
-// plane has rolled. That happens when the primary key pair of the cluster CA changes, or that of Cilium's etcd.
+// OldTemplateCannotJoin reports whether nodes launched from the group's current template can no longer join once the control
+// plane has rolled. That happens when the primary key pair of the cluster CA changes, or that of Cilium's etcd, and for
+// [Change.DropsControllerAddress].
 func (c Change) OldTemplateCannotJoin() bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	if want.Role != topology.Worker || !c.ChangesTemplateVersion() {
+	if !want.Role.JoinsThroughController() || !c.ChangesTemplateVersion() {
 		return false
 	}
 
-	return topology.HasNewSigner(have.BootFiles, want.BootFiles)
+	return c.DropsControllerAddress || topology.HasNewSigner(have.BootFiles, want.BootFiles)
+}
+
+// OldNodesCannotJoin is [Change.OldTemplateCannotJoin], or the same for the addon from which Karpenter launches nodes.
+func (c Change) OldNodesCannotJoin() bool {
+	if !c.ReplacesKarpenterNodes() {
+		return c.OldTemplateCannotJoin()
+	}
+
+	want, _ := c.Want.(topology.StoreFile)
+	have, _ := c.Have.(topology.StoreFile)
+	return dropsAddress(want.Bootstrap(), have.Bootstrap()) || topology.HasNewSigner(have.Files(), want.Files())
+}
+
+// dropsControllerAddress returns [Change.DropsControllerAddress].
+func (in Input) dropsControllerAddress(c Change) bool {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	if !want.Role.JoinsThroughController() || !c.ChangesTemplateVersion() {
+		return false
+	}
+
+	versions := in.TemplateVersions[have.LaunchTemplate]
+	return dropsAddress(topology.BootstrapOf(in.Want, want, nil), topology.BootstrapOf(in.Have, have, versions))
+}
+
+func dropsAddress(want, have topology.Bootstrap) bool {
+	return have.ExpectsAddress() && want.UserData != "" && !want.ExpectsAddress()
+}
+
+// SettingsOfTemplate returns the part of a group's change that its new template relies on: the instance types, which must suit the image,
+// and the group's tags, which override those of the template. It leaves out instance types for which AWS would end an instance.
+func (c Change) SettingsOfTemplate() Change {
+	var parts []string
+	for _, field := range c.Fields {
+		isHarmlessMix := field.Path == "mixed" && !c.WithOnlyParts([]string{"mixed"}).LetsAWSTerminate()
+		if field.isTag() || isHarmlessMix {
+			parts = append(parts, c.PartOf(field))
+		}
+	}
+	return c.LimitedTo(parts)
 }
 
 // classifyDetachments allows any change to a group's load balancers or target groups. If any is detached, it also returns a

@@ -141,7 +141,7 @@ func (c Change) shrinksStaticPool() bool {
 // Growth returns the changes that add the plan's worker capacity and do nothing else, in the order in which they must be made. want
 // and have are the topologies that the plan compares. It returns none if a refusal concerns more than single groups.
 func (p Plan) Growth(want, have topology.Topology) []Change {
-	if p.IsTeardown() || p.Stops() || !lists.Every(p.Forbidden(), Change.isAboutGroup) {
+	if p.IsTeardown() || p.Stops() || !p.RefusesOnlyGroups() {
 		return nil
 	}
 
@@ -167,6 +167,9 @@ func (p Plan) Growth(want, have topology.Topology) []Change {
 
 	return append(changes, p.growAutoscaler(want, have, sizes)...)
 }
+
+// RefusesOnlyGroups reports whether each refusal of the plan, if it has any, concerns a single group.
+func (p Plan) RefusesOnlyGroups() bool { return lists.Every(p.Forbidden(), Change.isAboutGroup) }
 
 // isAboutGroup reports whether the change is to an instance group, or to what only its instances are launched from.
 func (c Change) isAboutGroup() bool {

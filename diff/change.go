@@ -78,6 +78,9 @@ type Change struct {
 	Revokes bool
 	// Permanent is set on the creation of a resource whose deletion by a revert would be refused.
 	Permanent bool `json:"-"`
+	// DropsControllerAddress is set if a group's old nodes expect an IP address in the certificate of kops-controller, and its new ones
+	// do not; see [topology.Bootstrap.ExpectsAddress].
+	DropsControllerAddress bool `json:"-"`
 	// Member is set if an etcd volume is replaced by an empty one. It names the groups that run the etcd member before and after.
 	Member *MemberReplacement
 

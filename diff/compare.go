@@ -28,6 +28,7 @@ func (in Input) CompareResource(want, have topology.Resource) Change {
 	in.confirmNetworkSwitch(change.Fields)
 	in.classifyAPIAccess(&change)
 	in.guardEncryptionKeys(&change)
+	change.DropsControllerAddress = in.dropsControllerAddress(change)
 
 	change.UpdateEffect()
 	return change

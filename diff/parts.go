@@ -67,7 +67,7 @@ func IsDocument(ref topology.Ref, part string) bool {
 // WithOnlyParts returns a copy of the change that is restricted to the given parts, with its effect (such as in place or rolling
 // update) recomputed from the remaining fields.
 func (c Change) WithOnlyParts(parts []string) Change {
-	only := Change{Ref: c.Ref, Want: c.Want, Have: c.Have}
+	only := Change{Ref: c.Ref, Want: c.Want, Have: c.Have, DropsControllerAddress: c.DropsControllerAddress}
 	for _, f := range c.Fields {
 		if slices.Contains(parts, c.PartOf(f)) {
 			only.Fields = append(only.Fields, f)

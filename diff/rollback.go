@@ -16,6 +16,8 @@ func (c Change) ExplainNoRollback() string {
 	}
 
 	switch {
+	case c.OldTemplateCannotJoin() && c.DropsControllerAddress:
+		return "nodes of its old template cannot join, because they expect an IP address in the certificate of kops-controller"
 	case c.OldTemplateCannotJoin():
 		return "nodes of its old template cannot join under the new certificate authority"
 	case c.Has("launchTemplate"):

@@ -15,6 +15,7 @@ const (
 	Repair              Action = "replace a worker that never joined"
 	Update              Action = "change a setting or another resource"
 	RestartControlPlane Action = "write the template of a zone that cannot start"
+	Rejoin              Action = "write the template of a group whose nodes cannot join"
 	Fix                 Action = "fix or revert a failing group"
 	Relabel             Action = "change tags and labels in place"
 	Finish              Action = "finish replacing a node that is out of service"
@@ -51,6 +52,7 @@ var waitsFor = map[Action][]Blocker{
 	Repair:              {Restore, Pause, Window},
 	Update:              {Pause, Window, Limit, Skew},
 	RestartControlPlane: {GroupHalt, Pause, Window, Limit},
+	Rejoin:              {Restore, GroupHalt, Pause, Limit, Skew},
 	Fix:                 {Restore, GroupHalt, Pause, Window, Limit, Skew},
 	Relabel:             {Restore, GroupHalt, LostRecord, Pause, Window, Limit, Skew},
 	Finish:              {Restore, ClusterHalt, GroupHalt, LostRecord, Limit, Skew},

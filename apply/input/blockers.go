@@ -101,13 +101,16 @@ func checkSkew(in Cluster, change diff.Change) condition.Condition {
 		return condition.Condition{}
 	}
 
+	// Once the whole control plane signs with the new CA, no node of the old template joins, so a wait would protect nothing.
+	awaitsCA := boot.hasNewCA && !in.MustRejoin(change)
+
 	isOlder := func(version string) bool { return isOlderVersion(version, boot.newVersion) }
 	for _, server := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		outdated := listOutdatedVersions(in, server)
 
 		var what string
 		switch {
-		case len(outdated) > 0 && boot.hasNewCA:
+		case len(outdated) > 0 && awaitsCA:
 			what = "the new CA"
 		case isOlder(boot.oldVersion) && slices.ContainsFunc(outdated, isOlder):
 			what = "Kubernetes " + boot.newVersion
@@ -151,7 +154,7 @@ func findWorkerBootChange(change diff.Change) (_ workerBootChange, found bool) {
 	return workerBootChange{
 		oldVersion: have.KubernetesVersion,
 		newVersion: want.KubernetesVersion,
-		hasNewCA:   change.OldTemplateCannotJoin(),
+		hasNewCA:   topology.HasNewSigner(have.BootFiles, want.BootFiles),
 	}, true
 }
 
@@ -173,8 +176,7 @@ func listOutdatedVersions(in Cluster, server topology.AutoScalingGroup) (version
 		}
 	}
 
-	isStarting := server.Role == topology.ControlPlane && in.Health != nil && !in.Health.Node(ref).Ready()
-	if isStarting && in.MarksOf(ref).RolledFrom.IsSet() && len(versions) == 0 {
+	if in.isStarting(server) && len(versions) == 0 {
 		versions = append(versions, "")
 	}
 	return versions

@@ -233,7 +233,7 @@ func classifyGroup(in input.Cluster, change diff.Change) input.GroupState {
 		return input.Serving
 	case in.DetailsOf(change.Ref).Launch.Failure != "", in.IsRevert(change.Ref), in.Validations[change.Ref].HasFailingTemplate:
 		return input.Failing
-	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
+	case change.OldTemplateCannotJoin() && !rollsAPIServers(in), in.MustRejoin(change):
 		return input.Failing
 	case len(change.Old) == 0 && (!isEmpty || launchesNothing):
 		return input.Idle
@@ -292,7 +292,7 @@ func AddCapacity(in Input, step order.Step, hasFailure bool) action.Decision {
 	if !mayChangeTypesEarly(in, change) {
 		next.Mixed = have.Mixed
 	}
-	if !hasFailure && getsTemplateSoon(in, change) {
+	if (!hasFailure && getsTemplateSoon(in, change)) || in.LetsJoinAgain(change) {
 		next.Min = have.Min
 	}
 	if len(step.Prerequisites) == 0 {

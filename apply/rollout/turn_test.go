@@ -26,6 +26,8 @@ type lineup struct {
 	baseline rollout.Baseline
 	// others are resources that the plan creates, and whose steps are unfinished.
 	others []topology.Resource
+	// existing are resources beside the groups that AWS or the state store has.
+	existing []topology.Resource
 }
 
 type lineupGroup struct {
@@ -115,7 +117,7 @@ func planLineup(t *testing.T, edits []func(*lineup)) (input.Cluster, *rollout.St
 		edit(l)
 	}
 
-	var have []topology.Resource
+	have := l.existing
 	want := l.others
 	for _, name := range []string{"cp", "db", "web"} {
 		groupHas, groupWants := l.observe(l.groups[name])

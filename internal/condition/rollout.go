@@ -442,6 +442,32 @@ var (
 	})
 )
 
+// The code NodesCannotJoin, and its messages.
+var (
+	CodeNodesCannotJoin = defineCode("NodesCannotJoin",
+		"The control plane has been replaced, and turns away nodes from a group's old launch template. Let the group get its new one.")
+
+	GroupsShutOut = CodeNodesCannotJoin.define("GroupsShutOut", message{
+		actor: Service,
+		text:  "new nodes of {groups} cannot join until they launch from the new template",
+		explanation: "Quorate writes it once the last control-plane node is ready, also in a freeze. It waits for version skew, and for " +
+			"a halt of the group itself.",
+	})
+
+	PauseShutsOut = CodeNodesCannotJoin.define("PauseShutsOut", message{
+		actor:       Operator,
+		text:        "new nodes of {groups} cannot join during this pause, so no node can be added or replaced",
+		remedy:      "run quorate resume {cluster}",
+		explanation: "A pause also stops the write of the new template. After the resume, that write waits for no window or freeze.",
+	})
+
+	GroupRejoins = CodeNodesCannotJoin.define("GroupRejoins", message{
+		actor:       Service,
+		text:        "{group} gets its new template ahead of the rollout, because nodes of the old one cannot join",
+		explanation: "No node is replaced for that, and a later commit still waits.",
+	})
+)
+
 // The code ConnectionsDraining, and its messages.
 var (
 	CodeConnectionsDraining = defineCode("ConnectionsDraining", "An instance is leaving its load balancers.")

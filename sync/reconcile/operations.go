@@ -85,5 +85,5 @@ func (run reconcileRun) runOperations(ctx context.Context, in apply.Input) apply
 		}
 	}
 
-	return run.applier.Run(ctx, in)
+	return run.rejoinGroups(ctx, in, run.applier.Run(ctx, in))
 }

@@ -42,6 +42,10 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 
+	if err := run.saveAdmitted(ctx, result); err != nil {
+		return fmt.Errorf("nothing was changed: cannot save the manifests of the rollout: %w", err)
+	}
+
 	// Without the copy, plans of the read-only role are only too cautious, so that stops nothing.
 	if err := run.planner.Store.PublishAddons(ctx, planned.Cluster); err != nil {
 		run.cfg.Log.Warn("cannot store the copy of Cilium's addon", "cluster", run.Cluster.Name, "error", err)

@@ -46,6 +46,10 @@ func mutants() []mutant {
 
 func rolloutMutants() []mutant {
 	return []mutant{
+		{"a freeze leaves no template that cannot join", test("sync/reconcile", "^TestAFreezeLeavesNoGroupWithATemplateThatCannotJoin$"), []edit{
+			{"sync/reconcile/rejoin.go", "if !run.mayRejoin(in) ||", "if MISSING || !run.mayRejoin(in) ||"},
+		}},
+
 		// A verdict of the gate is valid for one immediate call.
 		{"a termination is sent once", scenario("a zone fails while AWS throttles"), []edit{
 			{"internal/awsapi/operations.go", "\tswitch {\n\tcase slices.Contains(disruptive,", "\tswitch {\n\tcase MISSING:\n\t\treturn Harmless\n\tcase slices.Contains(disruptive,"},
