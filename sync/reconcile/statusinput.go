@@ -38,7 +38,7 @@ func (r Result) StatusInput() status.Input {
 		Restore:          condition.First(planned.Restore.Running(), planned.Restore.Waiting()),
 		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),
 		RestoreRequested: planned.Restore.Requested,
-		Warnings:         listWarnings(planned),
+		Warnings:         append(listWarnings(planned), r.describeShutOut()...),
 		Notices:          slices.Concat(r.damaged, listNotices(planned), listRegressions(r.Report, r.Health)),
 		Upkeep:           planned.Upkeep(),
 		Images:           countImages(planned.Images),
