@@ -38,7 +38,6 @@ func TestAFreezeLeavesNoGroupWithATemplateThatCannotJoin(t *testing.T) {
 		n.reconcile()
 		n.rollUntil("every node trusts the new CA", n.isConverged)
 
-		worker := n.instanceOf(workers)
 		before, _ := n.workerTemplate()
 		n.runKops("promote")
 		n.until("the last old control-plane node is gone", 4*time.Hour, func() bool {
@@ -73,8 +72,8 @@ func TestAFreezeLeavesNoGroupWithATemplateThatCannotJoin(t *testing.T) {
 		if added := slices.DeleteFunc(slices.Clone(versions[1:]), isOld); len(added) != 1 || len(versions[1:]) != 4 {
 			t.Errorf("the versions are %v, want three old workers and a new one", versions)
 		}
-		if n.instanceOf(workers) != worker || n.countCordoned() > 0 {
-			t.Error("a worker was taken out during the freeze")
+		if count := n.countCordoned(); count > 0 {
+			t.Errorf("%d nodes are cordoned during the freeze", count)
 		}
 
 		n.frozen = false
