@@ -8,5 +8,5 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.Check(t, admittedDocument, desired.Copy{})
+	formattest.Check(t, "admitted.json", desired.Copy{})
 }
