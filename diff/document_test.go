@@ -202,7 +202,7 @@ func TestImmutableClusterSettingsAreForbidden(t *testing.T) {
 		"pods ask for other names":           {"cluster.local", "corp.local", "set clusterDNSDomain: cluster.local"},
 		"another issuer signs tokens":        {"https://now", "https://other", "add https://other to kubeAPIServer.additionalServiceAccountIssuers first"},
 		"issuers are exchanged":              {"[https://next]\n    serviceAccountIssuer: https://now", "[https://now]\n    serviceAccountIssuer: https://next", ""},
-		"an etcd cluster goes":               {"  - name: events\n    etcdMembers: [{name: a}]\n", "", "restore events in etcdClusters"},
+		"an etcd cluster goes":               {"  - name: events\n    etcdMembers: [{name: a}]\n", "", "put events back in etcdClusters"},
 		"an etcd cluster comes":              {"  kubeAPIServer", "  - name: cilium\n    etcdMembers: [{name: a}]\n  kubeAPIServer", "an etcd cluster cannot be added to a running cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -40,12 +40,12 @@ func TestARefusedLoadBalancerNamesTheFieldToEdit(t *testing.T) {
 		"the API gets another type, and so other subnets": {
 			have:       network("api.example.com", "utility-b", false),
 			want:       network("api.example.com", "b", true),
-			wantRemedy: "restore api.loadBalancer.type",
+			wantRemedy: "undo your edit of api.loadBalancer.type",
 		},
 		"a Classic load balancer gets another type": {
 			have:       classic("utility-b", false),
 			want:       classic("b", true),
-			wantRemedy: "restore api.loadBalancer.type",
+			wantRemedy: "undo your edit of api.loadBalancer.type",
 		},
 		"the bastion gets another type": {
 			have:       network("bastion.example.com", "utility-b", false),
@@ -136,7 +136,7 @@ func TestLoadBalancerMigrationNeedsDNSAndIsOneWay(t *testing.T) {
 	}{
 		"by a newer one":            {[]topology.Resource{network, apiRecord(network.Ref())}, []topology.Resource{classic, apiRecord(classic.Ref())}, ""},
 		"without a name":            {[]topology.Resource{network}, []topology.Resource{classic}, "without DNS"},
-		"by an older one":           {[]topology.Resource{classic, apiRecord(classic.Ref())}, []topology.Resource{network, apiRecord(network.Ref())}, "restore api.loadBalancer.class: Network"},
+		"by an older one":           {[]topology.Resource{classic, apiRecord(classic.Ref())}, []topology.Resource{network, apiRecord(network.Ref())}, "keep api.loadBalancer.class: Network"},
 		"by nothing":                {[]topology.Resource{apiRecord(topology.Ref{})}, []topology.Resource{network, apiRecord(network.Ref())}, "would not resolve"},
 		"not at all, with bastions": {[]topology.Resource{difftest.With(network, func(l *topology.LoadBalancer) { l.Name = "bastion." + difftest.Cluster })}, []topology.Resource{difftest.With(classic, func(l *topology.ClassicELB) { l.Name = "bastion." + difftest.Cluster })}, ""},
 	} {

@@ -38,7 +38,7 @@ func TestDryRunReportsATemplateThatCannotLaunch(t *testing.T) {
 		problem, warn string
 	}{
 		"it would":                           {response: fakeDryRun{code: "DryRunOperation"}},
-		"the image has to be bought first":   {response: fakeDryRun{code: "OptInRequired", message: "subscribe to this product"}, problem: "EC2 cannot launch an instance from it: AWS refused RunInstances: OptInRequired: subscribe to this product"},
+		"the image has to be bought first":   {response: fakeDryRun{code: "OptInRequired", message: "subscribe to this product"}, problem: "EC2 cannot launch an instance from this template: AWS refused RunInstances: OptInRequired: subscribe to this product"},
 		"a quota is used up until one goes":  {response: fakeDryRun{code: "VcpuLimitExceeded"}, warn: "EC2 cannot launch an instance of g at the moment"},
 		"nothing can be told of new subnets": {response: fakeDryRun{code: "InvalidSubnetID.NotFound"}, newSubnet: true},
 		"nobody may": {response: fakeDryRun{code: "UnauthorizedOperation", message: "You are not authorized to perform: iam:PassRole on resource: x "},

@@ -182,7 +182,7 @@ func TestCIDRCannotBeReusedWithinOnePlan(t *testing.T) {
 		in, found := Input{Changes: []Change{{Ref: c.deleted.Ref(), Have: c.deleted}, {Ref: c.created.Ref(), Want: c.created}}}, Findings{}
 		err := checkRanges(t.Context(), awsapi.Clients{}, in, &found)
 		got := strings.Join(reasons(found), "\n")
-		if err != nil || (got != "") != c.refused || c.refused && !strings.Contains(got, "needs addresses of "+c.deleted.Ref().String()) {
+		if err != nil || (got != "") != c.refused || c.refused && !strings.Contains(got, "its CIDR overlaps that of "+c.deleted.Ref().String()) {
 			t.Errorf("%s: problems = %q (error %v), want one only if the ranges overlap", name, got, err)
 		}
 	}

@@ -24,7 +24,7 @@ func TestVerdictReasons(t *testing.T) {
 		want   string
 	}{
 		{"one of three", threeMembers(topology.MemberHealthy, topology.MemberHealthy, topology.MemberHealthy), selectByName("b"), Proceed,
-			"member b (us-test-1b) of etcd main may go down: 2 of 3 members stay healthy, and quorum takes 2"},
+			"member b (us-test-1b) of etcd main can safely go down: 2 of 3 members stay healthy, and quorum takes 2"},
 		{"nobody", threeMembers(topology.MemberHealthy, topology.MemberHealthy, topology.MemberHealthy), selectNone, Proceed,
 			"3 of 3 members of etcd main are healthy, and quorum takes 2"},
 		{"unknown", threeMembers(topology.MemberUnknown, topology.MemberUnknown, topology.MemberUnknown), selectByName("b"), Wait,
@@ -33,7 +33,7 @@ func TestVerdictReasons(t *testing.T) {
 		{"learner", learner, selectByName("b"), Wait,
 			"member c (us-test-1c) of etcd main must catch up and become a voter first"},
 		{"in progress", inProgress, selectByName("a"), Wait,
-			"work in us-test-1b and us-test-1c is not finished, and etcd main may lose only one zone at a time"},
+			"work in us-test-1b and us-test-1c is not finished, and etcd main must not lose two zones at a time"},
 		{"several zones", threeMembers(topology.MemberHealthy, topology.MemberHealthy, topology.MemberHealthy), func(m topology.EtcdMember) bool { return m.Name != "a" }, Refuse,
 			"members b (us-test-1b) and c (us-test-1c) of etcd main are in different zones, and only one zone at a time may be down"},
 		{"never", pair, selectByName("a"), Refuse,

@@ -44,7 +44,7 @@ func TestRenamingEtcdMemberIsForbidden(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			refusals := planner.Between(diff.Policy{}, difftest.NewTopology(t, tc.want...), difftest.NewTopology(t, tc.have...), nil).Forbidden()
-			if tc.refused != (len(refusals) == 1 && strings.Contains(refusals[0].Reason.String(), "restore name: a in etcdMembers")) || !tc.refused && len(refusals) > 0 {
+			if tc.refused != (len(refusals) == 1 && strings.Contains(refusals[0].Reason.String(), "keep name: a in etcdMembers")) || !tc.refused && len(refusals) > 0 {
 				t.Errorf("want refused = %t, got forbidden changes %+v", tc.refused, refusals)
 			}
 		})

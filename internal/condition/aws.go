@@ -26,10 +26,11 @@ var (
 	})
 
 	PermissionMissing = CodeAccessDenied.define("PermissionMissing", message{
-		actor:       Operator,
-		text:        "IAM does not allow this role {action}, and {changes} it; {how}",
-		remedy:      "allow {action} (quorate iam-policy --apply)",
-		explanation: "Without this permission the plan would fail partway through.",
+		actor:  Operator,
+		text:   "IAM does not allow this role {action}, and {changes} it; {how}",
+		remedy: "allow {action} (quorate iam-policy --apply)",
+		explanation: "Before it applies a plan, Quorate asks IAM whether its role may make each request. This permission is missing, so the " +
+			"plan would fail partway through. None of it is applied.",
 	})
 )
 
@@ -98,34 +99,38 @@ var (
 	})
 
 	StillInUse = CodeWaitingForAWS.define("StillInUse", message{
-		actor:       AWS,
-		text:        "{user} still uses it",
-		explanation: "AWS cannot delete a resource that is in use. The dependent resource is deleted first.",
+		actor: AWS,
+		text:  "{user} still uses this resource",
+		explanation: "The plan deletes this resource, but AWS refuses while another resource uses it. Quorate waits until that other " +
+			"resource is gone.",
 	})
 
 	ContentUnknown = CodeWaitingForAWS.define("ContentUnknown", message{
-		actor:       AWS,
-		text:        "Quorate writes it in a later reconcile: {why}",
-		explanation: "The boot configuration depends on an address that AWS has not assigned yet, or on keys that do not exist yet.",
+		actor: AWS,
+		text:  "Quorate writes it in a later reconcile: {why}",
+		explanation: "The plan has a file or user data that nodes read at boot, and Quorate cannot write it yet. Its content depends on an " +
+			"address that AWS has not assigned yet, or on keys that do not exist yet.",
 	})
 
 	NameRemembered = CodeWaitingForAWS.define("NameRemembered", message{
-		actor:       AWS,
-		text:        "until {time}, clients may have cached the address of the Classic load balancer",
-		explanation: "DNS answers are cached for two minutes, so the old load balancer is kept for that long.",
+		actor: AWS,
+		text:  "until {time}, clients may have cached the address of the Classic load balancer",
+		explanation: "The API is moving from a Classic to a network load balancer. Clients cache DNS answers for two minutes, so Quorate " +
+			"keeps the old load balancer for that long.",
 	})
 
 	TargetNotHealthy = CodeWaitingForAWS.define("TargetNotHealthy", message{
 		actor: AWS,
 		text:  "{balancer} does not report {instance} as healthy yet",
-		explanation: "The DNS record is switched to the new load balancer when that has a healthy target, and every instance that " +
-			"served behind the old one is healthy there. A listener moves to another target group when that has a working target.",
+		explanation: "Traffic is about to move to a new load balancer or target group, and Quorate waits until that can serve it. A new " +
+			"load balancer needs a healthy target before the DNS record points to it. Every instance that served behind the old load balancer " +
+			"must be healthy there too. A new target group needs a working target before a listener moves to it.",
 	})
 
 	VolumeJustChanged = CodeWaitingForAWS.define("VolumeJustChanged", message{
 		actor:       AWS,
 		text:        "AWS allows four changes to a volume in {hours} hours, and none while the last one is unfinished",
-		explanation: "EBS limits how often a volume is modified.",
+		explanation: "The plan modifies an EBS volume that was modified recently. Quorate waits until AWS allows the next modification.",
 	})
 
 	Throttled = CodeWaitingForAWS.define("Throttled", message{

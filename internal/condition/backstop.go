@@ -13,8 +13,9 @@ var (
 		remedy: "revert the change, or put the value that AWS reports into the manifest; to write it again, set " +
 			"quorate.dev/confirm: {confirm}",
 		forwardRemedy: "put the value that AWS reports into the manifest; to write it again, set quorate.dev/confirm: {confirm}",
-		explanation: "AWS accepted the change, but keeps reporting something else. It may store the value in another form, or another " +
-			"tool may be changing it back. No node is replaced for it. Changes that do not depend on it go on, but deletions wait.",
+		explanation: "Quorate wrote a value and AWS accepted it, but AWS keeps reporting another value. AWS may store the value in another " +
+			"form, or another tool may be changing it back. No node is replaced because of this difference. Changes that do not depend on the " +
+			"resource are still applied, but deletions wait.",
 	})
 )
 
@@ -29,9 +30,9 @@ var (
 		remedy: "stop the tool that changes new instances, or revert the change; to replace the nodes once more, set " +
 			"quorate.dev/confirm: {confirm}",
 		forwardRemedy: "stop the tool that changes new instances; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
-		explanation: "One change replaces each node once. A replacement needs replacing for the same reason, so another one would " +
-			"probably not help. If the replacement had worked without that reason, one more round a day is allowed. " +
-			"Broken nodes are still repaired.",
+		explanation: "Quorate replaced a node, and the new node needs replacing for the same reason. Replacing it again would probably " +
+			"start a loop, so Quorate replaces each node only once for one change. If the new node worked at first, and the reason appeared " +
+			"only later, one more round is allowed each day. Broken nodes are still repaired.",
 	})
 
 	RollbackNotEffective = CodeReplacementLimitReached.define("RollbackNotEffective", message{
@@ -40,8 +41,8 @@ var (
 		remedy: "see what the group launches with aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names {name}, " +
 			"correct that, and terminate {instance}",
 		safeRemedy: "correct what {name} launches, and repair the other control-plane nodes",
-		explanation: "A rollback replaces each node once. The group launches something other than the launch template version that it " +
-			"names.",
+		explanation: "After a failed change, Quorate set the group back to its earlier launch template version, and replaced the changed " +
+			"nodes. But the group launched an instance from something else. Another replacement would not help, so the rollback stops.",
 	})
 )
 
@@ -55,8 +56,9 @@ var (
 		text:          "the new instances were removed before any became Ready, so no other node is taken out; {do}",
 		remedy:        "revert the change, or raise the group's desired capacity by one to try another instance",
 		forwardRemedy: "commit a fix, or raise the group's desired capacity by one to try another instance",
-		explanation: "Until a new node has worked, a group loses at most one old node. An autoscaler removes an instance that does not " +
-			"register, and lowers the desired capacity. With a new launch template, the rollout halts after quorate.dev/ready-within.",
+		explanation: "The rollout launched new instances, and they disappeared before any became Ready. Probably an autoscaler terminated " +
+			"them because they did not register, and lowered the desired capacity. Quorate removes at most one old node until a new one has " +
+			"worked, so the rollout waits. If the launch template has changed, the rollout halts after the time in quorate.dev/ready-within.",
 	})
 )
 
@@ -69,8 +71,8 @@ var (
 		actor:  Operator,
 		text:   "no progress for {time}: {wait}",
 		remedy: "{remedy}",
-		explanation: "No step has finished, no pod has moved and no node has been replaced for five minutes longer than " +
-			"quorate.dev/ready-within. Quorate has returned to service what it took out for a step that waits. It keeps trying, and " +
-			"continues by itself when the wait ends.",
+		explanation: "A change is stuck: no step has finished, no pod has moved and no node has been replaced. Quorate reports this five " +
+			"minutes after the time in quorate.dev/ready-within has passed. If it had taken a node out of service for the step that waits, it " +
+			"has put the node back. It keeps trying, and continues by itself when the wait ends.",
 	})
 )

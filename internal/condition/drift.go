@@ -11,8 +11,9 @@ var (
 		text:        "changed in AWS{by}: {fields}; {do}",
 		remedy:      "{keep}; to undo {scope}, set quorate.dev/confirm: {confirm}",
 		shortRemedy: "commit it, or set quorate.dev/confirm: {confirm}",
-		explanation: "AWS was changed outside Quorate, and quorate.dev/drift is set to report, or the correction would end " +
-			"workers. To keep the change, add it to the manifest. To undo it, confirm the ID in the message.",
+		explanation: "Someone changed a resource in AWS, so it no longer matches the manifests. Quorate asks before it undoes that, because " +
+			"quorate.dev/drift is set to report, or because the correction would terminate workers. To keep the change, add it to the " +
+			"manifest. To undo it, confirm the ID in the message.",
 	})
 
 	DriftConflict = CodeDriftBlocked.define("DriftConflict", message{
@@ -20,16 +21,17 @@ var (
 		text:        "the commit would overwrite drift: {fields}; {do}",
 		remedy:      "{keep}; to overwrite {scope}, set quorate.dev/confirm: {confirm}",
 		shortRemedy: "commit the drift, or set quorate.dev/confirm: {confirm}",
-		explanation: "The commit changes a resource that has drifted and is always written as a whole, such as a launch template or a " +
-			"policy. Or it changes something that depends on a drifted resource. No part of the commit is applied. To keep the drift, " +
-			"make the same change in the manifest.",
+		explanation: "Someone changed a resource in AWS, and applying the commit would undo their change. That happens if Quorate can write " +
+			"the resource only as a whole, as with a launch template or a policy. It also happens if the commit changes something that " +
+			"depends on the resource. No part of the commit is applied. To keep their change, make it in the manifest too.",
 	})
 
 	DriftForbidden = CodeDriftBlocked.define("DriftForbidden", message{
-		actor:       Author,
-		text:        "cannot correct drift made in AWS{by}: {fields}; {do}",
-		remedy:      "run quorate plan",
-		explanation: "AWS was changed outside Quorate. Reverting it would be a forbidden change, which blocks the whole plan.",
+		actor:  Author,
+		text:   "cannot correct drift made in AWS{by}: {fields}; {do}",
+		remedy: "run quorate plan",
+		explanation: "Someone changed a resource in AWS, and Quorate cannot safely change it back. No part of the plan is applied. quorate " +
+			"plan says why the correction is refused, and what to do.",
 	})
 )
 
@@ -47,7 +49,7 @@ var (
 
 	RepeatedlyDeleted = CodeDriftReturns.define("RepeatedlyDeleted", message{
 		actor:       Operator,
-		text:        "Quorate has created it several times within minutes, and something deleted it each time: {ids}",
+		text:        "Quorate has created this resource several times within minutes, and something deleted it each time: {ids}",
 		remedy:      "find out in CloudTrail who deletes it",
 		explanation: "Another program or user keeps deleting a resource that Quorate creates.",
 	})

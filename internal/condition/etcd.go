@@ -18,8 +18,8 @@ var (
 		actor:  Operator,
 		text:   "etcd {etcd} is full (NOSPACE), so new nodes could not be checked through Kubernetes: {do}",
 		remedy: "give Quorate a route to etcd (--proxy), or delete objects",
-		explanation: "A new node cannot register while the API rejects writes, so Quorate cannot reach its etcd members by port " +
-			"forwarding. To roll out the larger quota, it needs another route to them.",
+		explanation: "A larger quota needs new control-plane nodes, and Quorate must check the etcd members of each. It normally reaches " +
+			"them by port forwarding through Kubernetes. But a new node cannot register while etcd is full, so Quorate needs another route.",
 	})
 
 	EtcdNearQuota = CodeEtcdFull.define("EtcdNearQuota", message{
@@ -51,16 +51,18 @@ var (
 	})
 
 	EtcdQuotaPending = CodeEtcdRejectsWrites.define("EtcdQuotaPending", message{
-		actor:       Service,
-		text:        "etcd {etcd} rejects writes (NOSPACE) until its quota of {quota} is rolled out; Quorate then disarms the alarm",
-		explanation: "A member with the old quota would raise the alarm again with the next write.",
+		actor: Service,
+		text:  "etcd {etcd} rejects writes (NOSPACE) until its quota of {quota} is rolled out; Quorate then disarms the alarm",
+		explanation: "The manifests raise the quota, and the control-plane nodes are being replaced to get it. The alarm stays until all " +
+			"have it, because a member with the old quota would raise the alarm again.",
 	})
 
 	EtcdReadOnly = CodeEtcdRejectsWrites.define("EtcdReadOnly", message{
-		actor:       Service,
-		text:        "the Kubernetes API rejects writes, because etcd is out of space",
-		remedy:      "if that lasts, raise ETCD_QUOTA_BACKEND_BYTES in manager.env of the etcd cluster that is full",
-		explanation: "No node can be drained or register, so only a rollout that raises etcd's quota goes on.",
+		actor:  Service,
+		text:   "the Kubernetes API rejects writes, because etcd is out of space",
+		remedy: "if that lasts, raise ETCD_QUOTA_BACKEND_BYTES in manager.env of the etcd cluster that is full",
+		explanation: "While etcd is full, no node can be drained, and no new node can register. So every rollout waits, except one that " +
+			"raises etcd's quota.",
 	})
 )
 
@@ -70,10 +72,11 @@ var (
 		"etcd has too few members to keep quorum during the change. Add members, or allow downtime.")
 
 	QuorumWouldBeLost = CodeQuorumWouldBeLost.define("QuorumWouldBeLost", message{
-		actor:       Author,
-		text:        "without {members}, etcd {etcd} would have {stay} of {voters} members left, and quorum takes {majority}",
-		remedy:      "add control-plane nodes in other zones",
-		explanation: "The etcd cluster has too few members to keep quorum without these. Waiting does not help.",
+		actor:  Author,
+		text:   "without {members}, etcd {etcd} would have {stay} of {voters} members left, and quorum takes {majority}",
+		remedy: "add control-plane nodes in other zones",
+		explanation: "The change would take down the named etcd members. etcd has too few other members to keep quorum, even if all of them " +
+			"are healthy. So the change is not made, and waiting does not help.",
 	})
 
 	OnlyControlPlaneNode = CodeQuorumWouldBeLost.define("OnlyControlPlaneNode", message{
@@ -131,16 +134,17 @@ var (
 		text:  "the version of Kubernetes or etcd cannot change while {groups} have no instance; {do}",
 		remedy: "revert the version change and keep the fix, or list other instance types in mixedInstancesPolicy, which needs no " +
 			"new template",
-		explanation: "The launch template of a control-plane group without an instance is updated without the quorum check only if the " +
-			"Kubernetes and etcd versions stay the same.",
+		explanation: "Several control-plane groups have no instance. Quorate would normally give them a fixed launch template without " +
+			"checking etcd's quorum. But this commit also changes the version of Kubernetes or etcd, which needs that check. Repair the " +
+			"control plane first, and upgrade in a later commit.",
 	})
 
 	UpgradeAwaitsQuorum = CodeUpgradeGated.define("UpgradeAwaitsQuorum", message{
 		actor:  Author,
 		text:   "{outage}, so no upgrade of Kubernetes or etcd begins; {do}",
 		remedy: "if nodes need a fix, revert the version change and keep the fix",
-		explanation: "An upgrade cannot be undone, so it only begins behind the quorum check. A fix in the same launch template waits " +
-			"with it.",
+		explanation: "An upgrade cannot be undone, so it begins only while etcd has quorum. If the manifests also have a fix for the " +
+			"control-plane nodes, the fix waits too, because both are in the same launch template.",
 	})
 )
 
@@ -154,15 +158,18 @@ var (
 		text:       "leadership of etcd {etcd} did not move in {count} attempts{detail}; {do}",
 		remedy:     "terminate {instance}, or set quorate.dev/confirm: {confirm}",
 		safeRemedy: "repair the other control-plane nodes, and then set quorate.dev/confirm: {confirm}",
-		explanation: "The rollout has stopped, and the node is in service again. The logs of the other etcd members say why none became " +
-			"leader. If you terminate the instance, writes stall until a leader is elected, and then the rollout continues.",
+		explanation: "Before Quorate replaces the node of etcd's leader, it moves leadership to another member. That has failed several " +
+			"times, so the rollout has stopped, and the node is in service again. The logs of the other members say why none became leader. " +
+			"If you terminate the instance, writes stall until a leader is elected, and then the rollout continues.",
 	})
 
 	EtcdLeaderUnreachable = CodeEtcdLeaderStuck.define("EtcdLeaderUnreachable", message{
-		actor:       Operator,
-		text:        "instance {instance} in {zone} leads etcd, and Quorate cannot reach it to move leadership",
-		remedy:      "check how Quorate reaches it (--kubeconfig, --proxy), or terminate {instance}",
-		explanation: "The other members follow it, so it works. If you terminate the instance, writes stall until a leader is elected.",
+		actor:  Operator,
+		text:   "instance {instance} in {zone} leads etcd, and Quorate cannot reach it to move leadership",
+		remedy: "check how Quorate reaches it (--kubeconfig, --proxy), or terminate {instance}",
+		explanation: "Before Quorate replaces the node of etcd's leader, it asks the leader to hand over to another member. It cannot " +
+			"connect to this leader, although the other members can. If you terminate the instance, writes stall until a new leader is " +
+			"elected.",
 	})
 )
 
@@ -186,7 +193,7 @@ var (
 
 	ZoneInProgress = CodeZoneInProgress.define("ZoneInProgress", message{
 		actor:       Service,
-		text:        "work in {zones} is not finished, and etcd {etcd} may lose only one zone at a time",
+		text:        "work in {zones} is not finished, and etcd {etcd} must not lose two zones at a time",
 		explanation: "The next zone starts when the control plane in the current zone has recovered.",
 	})
 
@@ -243,9 +250,10 @@ var (
 	})
 
 	EtcdLearnerPresent = CodeEtcdNotReady.define("EtcdLearnerPresent", message{
-		actor:       Service,
-		text:        "{members} of etcd {etcd} must catch up and become a voter first",
-		explanation: "A learner (a non-voting etcd member) can be promoted at any moment, which changes the size of the quorum.",
+		actor: Service,
+		text:  "{members} of etcd {etcd} must catch up and become a voter first",
+		explanation: "No control-plane node is replaced while etcd has a learner, which is a member that does not vote yet. A learner can " +
+			"be promoted at any moment, which changes the size of the quorum.",
 	})
 
 	EtcdMemberLearner = CodeEtcdNotReady.define("EtcdMemberLearner", message{
@@ -255,9 +263,10 @@ var (
 	})
 
 	EtcdUpgrades = CodeEtcdNotReady.define("EtcdUpgrades", message{
-		actor:       Service,
-		text:        "etcd {etcd} runs the versions {versions}, and etcd-manager is restarting its members one by one",
-		explanation: "etcd would lose quorum if a member restarted while another member's instance was being replaced.",
+		actor: Service,
+		text:  "etcd {etcd} runs the versions {versions}, and etcd-manager is restarting its members one by one",
+		explanation: "Quorate replaces no control-plane node until etcd-manager has finished this upgrade. etcd would lose quorum if one " +
+			"member restarted while the instance of another was being replaced.",
 	})
 )
 
@@ -272,15 +281,17 @@ var (
 	})
 
 	EtcdMembersMayGo = CodeEtcdHealthy.define("EtcdMembersMayGo", message{
-		actor:       Service,
-		text:        "{members} of etcd {etcd} may go down: {healthy} of {voters} members stay healthy, and quorum takes {majority}",
-		explanation: "etcd keeps quorum without these members, so their instance can be replaced.",
+		actor: Service,
+		text:  "{members} of etcd {etcd} can safely go down: {healthy} of {voters} members stay healthy, and quorum takes {majority}",
+		explanation: "This is the result of a successful check, and no warning. etcd keeps quorum without these members, so Quorate is " +
+			"allowed to replace their instance.",
 	})
 
 	DowntimeAllowed = CodeEtcdHealthy.define("DowntimeAllowed", message{
-		actor:       Service,
-		text:        "the only member of etcd {etcd} may go down, because the manifest allows downtime",
-		explanation: "The only control-plane node is being replaced. The API is down until the new one is ready.",
+		actor: Service,
+		text:  "the only member of etcd {etcd} is allowed to go down, because the manifest allows downtime",
+		explanation: "The cluster has one control-plane node, and quorate.dev/allow-downtime permits Quorate to replace it. The API is down " +
+			"until the new node is ready.",
 	})
 )
 
@@ -344,8 +355,9 @@ var (
 	})
 
 	StaleInstance = CodeMemberReplaced.define("StaleInstance", message{
-		actor:       Service,
-		text:        "terminating instance {instance} in {zone}, whose members of etcd were replaced",
-		explanation: "AWS may be unable to terminate an instance while its zone is down. Quorate retries until the instance is terminated.",
+		actor: Service,
+		text:  "terminating instance {instance} in {zone}, whose members of etcd were replaced",
+		explanation: "The etcd members of this instance have moved to a new node, so the instance is no longer needed. AWS may be unable to " +
+			"terminate it while its zone is down. Quorate retries until it is terminated.",
 	})
 )

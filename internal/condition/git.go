@@ -40,15 +40,17 @@ var (
 		actor:  Author,
 		text:   "its manifest is gone from the branch; nothing is destroyed or repaired: {do}",
 		remedy: "put it back, or hand the cluster back",
-		explanation: "Only the annotation quorate.dev/deletion deletes a cluster. Quorate monitors it until you hand it back: see " +
+		explanation: "The cluster's manifests were removed from Git. The cluster keeps running, because only the annotation " +
+			"quorate.dev/deletion deletes a cluster. Quorate still monitors it, but repairs nothing. To manage it with kops again, see " +
 			"docs/how-to/go-back-to-kops.md.",
 	})
 
 	LeftByQuorate = CodeManifestGone.define("LeftByQuorate", message{
-		actor:       Operator,
-		text:        "a cluster that is handed back keeps what Quorate has added: {what}; {do}",
-		remedy:      "remove what you do not want; kops needs none of it",
-		explanation: "kops neither uses nor removes these. See docs/how-to/go-back-to-kops.md.",
+		actor:  Operator,
+		text:   "a cluster that is handed back keeps what Quorate has added: {what}; {do}",
+		remedy: "remove what you do not want; kops needs none of it",
+		explanation: "The cluster's manifests were removed from Git, so that you can manage it with kops again. Quorate created the listed " +
+			"resources, and kops neither uses nor removes them. See docs/how-to/go-back-to-kops.md.",
 	})
 
 	DeletionUnfinished = CodeManifestGone.define("DeletionUnfinished", message{
@@ -63,8 +65,8 @@ var (
 		actor:  Author,
 		text:   "removing the folder destroys nothing, and leaves {resources} and {instances} unmanaged",
 		remedy: "delete the cluster first",
-		explanation: "Removing a manifest does not delete the cluster, which keeps running. To delete it, set quorate.dev/deletion " +
-			"first. To only stop managing it, merge despite this check.",
+		explanation: "This pull request removes a cluster's manifests. The cluster would keep running in AWS. To delete it, set " +
+			"quorate.dev/deletion first. If you only want Quorate to stop managing it, merge although this check fails.",
 	})
 )
 
@@ -179,8 +181,8 @@ var (
 	CommitSuperseded = CodeCommitSuperseded.define("CommitSuperseded", message{
 		actor: Service,
 		text:  "an irreversible step was not started, because the branch has moved on to commit {commit}",
-		explanation: "The newer commit may revert the change. Quorate continues with that commit once it is accepted; if it is " +
-			"rejected, its status says why.",
+		explanation: "Before a step that cannot be undone, Quorate checks for a newer commit, because that may revert the change. It has " +
+			"found one, and continues from there. If the newer commit is rejected, its commit status says why.",
 	})
 
 	NewerCommit = CodeCommitSuperseded.define("NewerCommit", message{
@@ -202,14 +204,16 @@ var (
 	})
 
 	ApprovalsWithdrawn = CodeCommitSuperseded.define("ApprovalsWithdrawn", message{
-		actor:       Service,
-		text:        "withdrawn: the pull request was closed, or got another base branch",
-		explanation: "The base branch may change meanwhile, so a pull request that is reopened is judged and approved again.",
+		actor: Service,
+		text:  "withdrawn: the pull request was closed, or got another base branch",
+		explanation: "Quorate has withdrawn the result of its approvals check for this commit. If you reopen the pull request, it needs new " +
+			"approvals, because its base branch may have changed meanwhile.",
 	})
 
 	NeverApproved = CodeCommitSuperseded.define("NeverApproved", message{
-		actor:       Service,
-		text:        "never approved: the pull request was merged, closed or updated",
-		explanation: "The commit is no longer the head of an open pull request.",
+		actor: Service,
+		text:  "never approved: the pull request was merged, closed or updated",
+		explanation: "This commit was still waiting for approvals when it stopped being the head of an open pull request. Quorate no longer " +
+			"checks it.",
 	})
 )

@@ -62,9 +62,10 @@ var (
 	})
 
 	NotCreated = CodeControlPlaneMissing.define("NotCreated", message{
-		actor:       Service,
-		text:        "the cluster has not been created yet",
-		explanation: "The sync status says what its creation waits for.",
+		actor: Service,
+		text:  "the cluster has not been created yet",
+		explanation: "The manifests describe a cluster that does not exist in AWS yet. The Sync line of quorate status says what its " +
+			"creation waits for.",
 	})
 )
 
@@ -112,8 +113,9 @@ var (
 		actor:  Operator,
 		text:   "the control-plane nodes {instances} are not Ready, and are so old that their certificates may have expired",
 		remedy: "check etcd, and replace one of them by hand, as https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#certificates-have-expired describes",
-		explanation: "Quorate takes no control-plane node out while another fails. It may not even see their etcd members, because " +
-			"a kubelet whose certificates have expired forwards no port.",
+		explanation: "Quorate cannot replace these nodes itself, because it replaces a control-plane node only while the others are " +
+			"healthy. It may also be unable to check their etcd members, because port forwarding fails once a kubelet's certificates have " +
+			"expired.",
 	})
 )
 
@@ -181,8 +183,9 @@ var (
 		text:          "{group} cannot add a node: {count} instances in a row were removed before they joined",
 		remedy:        "{first}revert or fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
 		forwardRemedy: "{first}fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
-		explanation: "An autoscaler removes an instance that does not register, so the group may have all the nodes that it asks for. " +
-			"This ends when a new node joins, or when the group gets another launch template, gets a maxSize of 0, or is deleted.",
+		explanation: "The group's new instances do not register with Kubernetes, and an autoscaler removes them again. So the group can " +
+			"look complete although it cannot grow. The message ends when a new node joins. It also ends when the group gets another launch " +
+			"template or a maxSize of 0, or is deleted.",
 	})
 )
 
@@ -257,10 +260,11 @@ var (
 	})
 
 	LabelsNeedKubernetes = CodeHealthNoAccess.define("LabelsNeedKubernetes", message{
-		actor:       Operator,
-		text:        "the nodes of {group} cannot get their new labels without access to Kubernetes; {do}",
-		remedy:      "give --keys-from-state or --kubeconfig, or have them replaced with quorate.dev/cloud-only: \"true\" on the Cluster",
-		explanation: "kops-controller never removes a label from a node, and only Kubernetes shows what a new one does to pods.",
+		actor:  Operator,
+		text:   "the nodes of {group} cannot get their new labels without access to Kubernetes; {do}",
+		remedy: "give --keys-from-state or --kubeconfig, or have them replaced with quorate.dev/cloud-only: \"true\" on the Cluster",
+		explanation: "Quorate changes the labels of running nodes through the Kubernetes API, and checks there that their pods stay " +
+			"healthy. It cannot leave this to kops-controller, which never removes a label.",
 	})
 
 	EtcdNotChecked = CodeHealthNoAccess.define("EtcdNotChecked", message{
@@ -342,8 +346,9 @@ var (
 	})
 
 	WaitsForCluster = CodeClusterUnreachable.define("WaitsForCluster", message{
-		actor:       Service,
-		text:        "nothing is changed or repaired until the cluster answers",
-		explanation: "The cluster's health status says why it is unreachable.",
+		actor: Service,
+		text:  "nothing is changed or repaired until the cluster answers",
+		explanation: "Quorate cannot reach the cluster, so it cannot tell whether a change or a repair is safe. The Health line of quorate " +
+			"status says why the cluster is unreachable.",
 	})
 )

@@ -19,7 +19,8 @@ var (
 		text:        "other clusters have their own roles, and the new {cluster} has none; {do}",
 		remedy:      "add --cluster-role-arn {cluster}=ARN, with an empty ARN for the default account {observed}",
 		shortRemedy: "add its --cluster-role-arn",
-		explanation: "A cluster cannot move to another account, so Quorate does not guess where to create it.",
+		explanation: "The service uses --cluster-role-arn to manage clusters in several AWS accounts, and no such flag names this new " +
+			"cluster. A cluster cannot move to another account later, so Quorate does not guess where to create it.",
 	})
 )
 
@@ -68,8 +69,9 @@ var (
 		actor: Operator,
 		text: "the cluster's deletion was cancelled after this volume was deleted: an empty one is created; the old data is in a " +
 			"snapshot with the tag {tag}",
-		remedy:      "if most volumes are empty, restore a backup: https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md",
-		explanation: "Quorate does not restore the snapshot, which holds the writes after the last backup.",
+		remedy: "if most volumes are empty, restore a backup: https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md",
+		explanation: "Quorate deleted this etcd volume while it was deleting the cluster, and then quorate.dev/deletion was removed. It " +
+			"does not restore the volume's final snapshot. That snapshot still has what was written after the last etcd backup.",
 	})
 
 	RestoreNeeded = CodeEtcdVolumeLost.define("RestoreNeeded", message{
@@ -110,8 +112,9 @@ var (
 	ClusterNotManaged = CodeClaimConflict.define("ClusterNotManaged", message{
 		actor:  Author,
 		text:   "{cluster} exists and is not managed here; {do}",
-		remedy: "first merge its name into adopt in quorate.yaml",
-		explanation: "A plan would show the settings of that cluster to everyone who can open a pull request. If the repository should " +
-			"manage it, list its name under adopt in quorate.yaml and merge that first. Otherwise choose another name.",
+		remedy: "list its name under adopt in quorate.yaml, and merge that first",
+		explanation: "A pull request adds manifests for a cluster that already exists in AWS. It gets no plan, because the plan would show " +
+			"that cluster's settings to anyone who can open a pull request. To manage the cluster from this repository, list its name under " +
+			"adopt in quorate.yaml, and merge that first. Otherwise choose another name.",
 	})
 )

@@ -5,9 +5,10 @@ package condition
 // The messages of the code WaitingForOtherClusters that are about an image.
 var (
 	ImageUntested = CodeWaitingForOtherClusters.define("ImageUntested", message{
-		actor:       Service,
-		text:        "{cluster} has yet to test a new image",
-		explanation: "A cluster takes the AMI that an earlier environment has run for the same spec.image.",
+		actor: Service,
+		text:  "{cluster} has yet to test a new image",
+		explanation: "quorate.yaml puts this cluster after an earlier environment, such as staging. It gets a new AMI only once the named " +
+			"cluster there has run that AMI for the same spec.image.",
 	})
 
 	ImageSoaks = CodeWaitingForOtherClusters.define("ImageSoaks", message{
@@ -17,10 +18,11 @@ var (
 	})
 
 	ImageNotRun = CodeWaitingForOtherClusters.define("ImageNotRun", message{
-		actor:       Author,
-		text:        "no node of {cluster} has run image {ami}; {do}",
-		remedy:      "start a node with it there, or put an AMI ID in spec.image",
-		explanation: "The groups with that image in the earlier environment are empty, or keep their old nodes.",
+		actor:  Author,
+		text:   "no node of {cluster} has run image {ami}; {do}",
+		remedy: "start a node with it there, or put an AMI ID in spec.image",
+		explanation: "This cluster gets a new AMI only after an earlier environment, such as staging, has tested it. There, the groups with " +
+			"that image are empty or still have their old nodes, so nothing has tested it yet.",
 	})
 
 	ImageUnavailable = CodeWaitingForOtherClusters.define("ImageUnavailable", message{
@@ -29,15 +31,17 @@ var (
 		remedy: "have its owner share it or publish it there, refresh the image of {cluster} to test another, " +
 			"or put an AMI ID in spec.image",
 		shortRemedy: "share it, or put an AMI ID in spec.image",
-		explanation: "The AMI is deregistered, not shared with the account, or not yet in the region. Quorate checks again at each " +
-			"drift check, and takes no other AMI in its place.",
+		explanation: "This cluster must use the AMI that the named cluster, in an earlier environment, has tested. But that AMI is " +
+			"deregistered, not shared with this account, or not yet in this region. Quorate takes no other AMI in its place, and looks for it " +
+			"again at each drift check.",
 	})
 )
 
 // ImageNotPromoted is the message of the code ImageOutdated for a cluster that gets its images from an earlier one.
 var ImageNotPromoted = CodeImageOutdated.define("ImageNotPromoted", message{
-	actor:       Author,
-	text:        "newer image {ami} exists for {groups}; {cluster} must test it first; {do}",
-	remedy:      "set quorate.dev/refresh-image to any new value in {cluster}, and then here",
-	explanation: "A refresh takes the AMI that the earlier environment runs, so it would change nothing yet.",
+	actor:  Author,
+	text:   "newer image {ami} exists for {groups}; {cluster} must test it first; {do}",
+	remedy: "set quorate.dev/refresh-image to any new value in {cluster}, and then here",
+	explanation: "This cluster gets only AMIs that an earlier environment, such as staging, has run. So setting " +
+		"quorate.dev/refresh-image here changes nothing until the named cluster has the new AMI.",
 })

@@ -10,17 +10,18 @@ var (
 	AnotherVPC = CodeChangeForbidden.define("AnotherVPC", message{
 		actor:       Author,
 		text:        "AWS cannot move {what} to another VPC; {do}",
-		remedy:      "restore networkID in the Cluster",
+		remedy:      "undo your edit of networkID in the Cluster",
 		goal:        "to use another VPC, create a second cluster there, and move the workloads",
 		explanation: "The VPC of this resource is fixed when it is created.",
 	})
 
 	APINameUnresolved = CodeChangeForbidden.define("APINameUnresolved", message{
-		actor:       Author,
-		text:        "without the load balancer, the API's DNS name would not resolve until the instances are replaced; {do}",
-		remedy:      "restore api.loadBalancer",
-		goal:        "to close the API to the internet, narrow kubernetesApiAccess, or create a second cluster without a load balancer",
-		explanation: "The Kubernetes API would be unreachable.",
+		actor:  Author,
+		text:   "without the load balancer, the API's DNS name would not resolve until the instances are replaced; {do}",
+		remedy: "put back api.loadBalancer",
+		goal:   "to close the API to the internet, narrow kubernetesApiAccess, or create a second cluster without a load balancer",
+		explanation: "The change removes the API's load balancer from a running cluster. It is refused, because the Kubernetes API would be " +
+			"unreachable during the rollout.",
 	})
 
 	BastionSubnets = CodeChangeForbidden.define("BastionSubnets", message{
@@ -29,37 +30,40 @@ var (
 		remedy: "keep that subnet, its type and the control plane's subnets, and give a new subnet in its zone the same type and a " +
 			"name that sorts later",
 		goal: "to move the bastion, remove it in one commit, and add it again in the next",
-		explanation: "No field lists the subnets of this load balancer. kops chooses one in each zone: by type, then one of the " +
-			"control plane, and then by name.",
+		explanation: "Your edit of the subnets makes kops choose another subnet for the bastion's load balancer, so it is refused. No field " +
+			"sets these subnets. In each zone, kops chooses by the subnet's type, then prefers a subnet of the control plane, and then takes " +
+			"the first by name.",
 	})
 
 	ClassicDeprecated = CodeChangeForbidden.define("ClassicDeprecated", message{
 		actor: Author,
 		text:  "the API uses a network load balancer, and kops has deprecated Classic ones; {do}",
-		remedy: "restore api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete " +
-			"the network load balancer by hand)",
+		remedy: "keep api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete the network " +
+			"load balancer by hand)",
 		goal:        "to have a Classic one all the same, create a second cluster",
 		explanation: "A cluster cannot migrate back to a Classic load balancer.",
 	})
 
 	ClassicImmutable = CodeChangeForbidden.define("ClassicImmutable", message{
 		actor:  Author,
-		text:   "AWS cannot change it on a Classic load balancer without closing the port; {do}",
-		remedy: "restore api.loadBalancer.{field}",
-		goal:   "to change it, also set api.loadBalancer.class: Network, which takes a cluster with a hosted zone",
-		explanation: "API clients would lose their connections. A cluster with a hosted zone can migrate to a network load balancer " +
-			"instead, with api.loadBalancer.class: Network.",
+		text:   "AWS cannot change this setting of a Classic load balancer without closing the port; {do}",
+		remedy: "undo your edit of api.loadBalancer.{field}",
+		goal:   "to change it, also set api.loadBalancer.class: Network, which needs a cluster with a hosted zone",
+		explanation: "The change edits a setting that a Classic load balancer cannot change while it serves. It is refused, because API " +
+			"clients would lose their connections. A cluster with a Route 53 hosted zone can migrate to a network load balancer instead, with " +
+			"api.loadBalancer.class: Network.",
 	})
 
 	ClassicWithoutDNS = CodeChangeForbidden.define("ClassicWithoutDNS", message{
 		actor: Author,
-		text: "without DNS, clients and nodes reach the API at the Classic load balancer's address, which a network load " +
-			"balancer cannot take over; {do}",
-		remedy: "restore api.loadBalancer.class and topology.dns",
+		text: "a cluster without a hosted zone cannot replace its Classic load balancer: clients and nodes reach the API at its address; " +
+			"{do}",
+		remedy: "undo your edits of api.loadBalancer.class and topology.dns",
 		goal: "to migrate, change the class while the cluster has a hosted zone, or else do it with kops and import the cluster " +
 			"again",
-		explanation: "Clients and nodes would keep using the old address. A cluster with a hosted zone can migrate first, and give up " +
-			"its DNS records afterwards. Migrate a gossip cluster with kops, and import it again.",
+		explanation: "The change replaces the API's Classic load balancer with a network one, in a cluster that has no DNS record for the " +
+			"API. It is refused, because clients and nodes would keep using the old address. If the cluster has a hosted zone now, change the " +
+			"class first, and topology.dns in a later commit. If it uses gossip, change the class with kops, and import the cluster again.",
 	})
 
 	ClusterDomainMoved = CodeChangeForbidden.define("ClusterDomainMoved", message{
@@ -67,16 +71,18 @@ var (
 		text:        "running pods would keep resolving names under {old}, and fail; {do}",
 		remedy:      "set clusterDNSDomain: {old}",
 		goal:        "to use another domain, create a second cluster, and move the workloads",
-		explanation: "Cluster DNS serves only one domain.",
+		explanation: "The change edits clusterDNSDomain of a running cluster. It is refused, because cluster DNS serves only one domain.",
 	})
 
 	ControlPlaneMoves = CodeChangeForbidden.define("ControlPlaneMoves", message{
 		actor: Author,
-		text: "an etcd volume cannot leave its zone, so a control-plane group moves only if its member can be replaced, which " +
-			"takes three members; {do}",
-		remedy:      "restore subnets in its InstanceGroup",
-		goal:        "to move it, first grow the control plane to three nodes",
-		explanation: "An EBS volume is tied to its availability zone. See docs/how-to/replace-an-etcd-member.md.",
+		text: "a control-plane group can move to another zone only if etcd has three or more members: an etcd volume cannot leave its zone; " +
+			"{do}",
+		remedy: "undo your edit of subnets in its InstanceGroup",
+		goal:   "to move it, first grow the control plane to three nodes",
+		explanation: "The change moves a control-plane group to another zone, where its EBS volumes cannot follow. Its etcd members would " +
+			"have to start empty, and copy the data from the others. That needs at least three control-plane nodes. See " +
+			"docs/how-to/replace-an-etcd-member.md.",
 	})
 
 	EtcdBackupsMoved = CodeChangeForbidden.define("EtcdBackupsMoved", message{
@@ -89,25 +95,27 @@ var (
 	})
 
 	EtcdClusterAdded = CodeChangeForbidden.define("EtcdClusterAdded", message{
-		actor:       Author,
-		text:        "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first; {do}",
-		remedy:      "remove {etcd} from etcdClusters: an etcd cluster cannot be added to a running cluster",
-		goal:        "to have it, create a second cluster, and move the workloads",
-		explanation: "The first control-plane node would never become healthy.",
+		actor:  Author,
+		text:   "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first; {do}",
+		remedy: "remove {etcd} from etcdClusters: an etcd cluster cannot be added to a running cluster",
+		goal:   "to have it, create a second cluster, and move the workloads",
+		explanation: "The change adds an entry to etcdClusters of a running cluster. The first replaced node would have the only member of " +
+			"the new etcd cluster. It would never become healthy, so the rollout could not continue.",
 	})
 
 	EtcdClusterRemoved = CodeChangeForbidden.define("EtcdClusterRemoved", message{
-		actor:       Author,
-		text:        "the control-plane nodes keep data in etcd {etcd}, which would be lost; {do}",
-		remedy:      "restore {etcd} in etcdClusters",
-		goal:        "to do without it, create a second cluster, and move the workloads",
-		explanation: "The data is stored nowhere else.",
+		actor:  Author,
+		text:   "the control-plane nodes keep data in etcd {etcd}, which would be lost; {do}",
+		remedy: "put {etcd} back in etcdClusters",
+		goal:   "to do without it, create a second cluster, and move the workloads",
+		explanation: "The change removes an entry from etcdClusters of a running cluster. It is refused, because the data of that etcd " +
+			"cluster is stored nowhere else.",
 	})
 
 	EtcdMemberRenamed = CodeChangeForbidden.define("EtcdMemberRenamed", message{
 		actor:  Author,
 		text:   "etcd member {member} cannot be renamed, because its volume is tagged with that name; {do}",
-		remedy: "restore name: {member} in etcdMembers",
+		remedy: "keep name: {member} in etcdMembers",
 		goal:   "to move one of three or more members, change only its instanceGroup",
 		explanation: "With a different name, its instance would wait for a volume that does not exist. One of three or more members " +
 			"can move to another zone or instance group under its old name.",
@@ -116,16 +124,17 @@ var (
 	EtcdScaleDown = CodeChangeForbidden.define("EtcdScaleDown", message{
 		actor:       Author,
 		text:        "etcd-manager removes members at random when their number is reduced, which can lose quorum; {do}",
-		remedy:      "restore the InstanceGroup and its entries in etcdMembers",
+		remedy:      "put back the InstanceGroup and its entries in etcdMembers",
 		goal:        "to run fewer members, follow https://github.com/quorate/quorate/blob/main/docs/how-to/replace-an-etcd-member.md#fewer-control-plane-nodes",
-		explanation: "Reducing the number of control-plane nodes is a manual procedure.",
+		explanation: "The change reduces the number of control-plane nodes, which Quorate cannot do safely.",
 	})
 
 	EtcdVolumeReassigned = CodeChangeForbidden.define("EtcdVolumeReassigned", message{
-		actor:       Operator,
-		text:        "an etcd volume cannot be reassigned to another member; {do}",
-		remedy:      "restore the volume's tags Name and k8s.io/etcd/* in EC2",
-		explanation: "These tags name different members, so one was changed outside Git. The volume contains the data of only one.",
+		actor:  Operator,
+		text:   "an etcd volume cannot be reassigned to another member; {do}",
+		remedy: "restore the volume's tags Name and k8s.io/etcd/* in EC2",
+		explanation: "The tags Name and k8s.io/etcd/* of this volume name different etcd members, so someone has edited one of them in AWS. " +
+			"The volume has the data of only one member, and Quorate does not guess which.",
 	})
 
 	KubernetesDowngrade = CodeChangeForbidden.define("KubernetesDowngrade", message{
@@ -139,7 +148,7 @@ var (
 	LoadBalancerScheme = CodeChangeForbidden.define("LoadBalancerScheme", message{
 		actor:  Author,
 		text:   "AWS cannot change the scheme of a load balancer, or create a second one with the same name; {do}",
-		remedy: "restore api.loadBalancer.type",
+		remedy: "undo your edit of api.loadBalancer.type",
 		goal: "to have the other scheme too, create a second load balancer yourself, and list its target group in the groups' " +
 			"externalLoadBalancers",
 		explanation: "An internal load balancer cannot be made public, nor a public one internal.",
@@ -152,7 +161,8 @@ var (
 			"allocationId that it had, if any",
 		goal: "to serve the API from other subnets, create a second load balancer yourself, and list its target group in the " +
 			"groups' externalLoadBalancers",
-		explanation: "Without api.loadBalancer.subnets, kops chooses one subnet in each zone, and may prefer one that was just added.",
+		explanation: "The change would take a subnet or a fixed address from the API's load balancer, so it is refused. Adding a subnet to " +
+			"the Cluster can cause this: without api.loadBalancer.subnets, kops chooses one subnet in each zone, and may prefer the new one.",
 	})
 
 	MemberNotReplaceable = CodeChangeForbidden.define("MemberNotReplaceable", message{
@@ -168,7 +178,8 @@ var (
 		text:  "the node of {group} runs the members {members}, and they can only move together; {do}",
 		remedy: "in etcdMembers, give all of them an instanceGroup in one zone: either {group} with other subnets, or a new " +
 			"InstanceGroup that replaces it",
-		explanation: "In a zone with several control-plane nodes, any of them may have attached a member's volume.",
+		explanation: "The change moves only some of the etcd members that one control-plane node may be running. In a zone with several " +
+			"control-plane nodes, any of them may have attached a member's volume.",
 	})
 
 	OIDCProviderInUse = CodeChangeForbidden.define("OIDCProviderInUse", message{
@@ -181,11 +192,12 @@ var (
 	})
 
 	PodRangeMoved = CodeChangeForbidden.define("PodRangeMoved", message{
-		actor:       Author,
-		text:        "nodes keep their pod CIDRs, and kube-controller-manager fails if one is outside the new range; {do}",
-		remedy:      "set podCIDR: {old}",
-		goal:        "to get more addresses, widen it within nonMasqueradeCIDR, and for any other range, create a second cluster",
-		explanation: "The pod CIDR can only be expanded, and must stay within nonMasqueradeCIDR.",
+		actor:  Author,
+		text:   "nodes keep their pod CIDRs, and kube-controller-manager fails if one is outside the new range; {do}",
+		remedy: "set podCIDR: {old}",
+		goal:   "to get more addresses, widen it within nonMasqueradeCIDR, and for any other range, create a second cluster",
+		explanation: "The change moves or shrinks podCIDR, so it is refused. In a running cluster, the pod CIDR can only be expanded, and " +
+			"must stay within nonMasqueradeCIDR.",
 	})
 
 	SecretsMoved = CodeChangeForbidden.define("SecretsMoved", message{
@@ -198,33 +210,36 @@ var (
 	})
 
 	ServiceRangeMoved = CodeChangeForbidden.define("ServiceRangeMoved", message{
-		actor:       Author,
-		text:        "existing Services keep their IPs, so new nodes would use the wrong address for cluster DNS; {do}",
-		remedy:      "set serviceClusterIPRange: {old}",
-		goal:        "to get more addresses, widen it from the same first address, and for any other range, create a second cluster",
-		explanation: "The service CIDR can only be expanded, and must keep its first address.",
+		actor:  Author,
+		text:   "existing Services keep their IPs, so new nodes would use the wrong address for cluster DNS; {do}",
+		remedy: "set serviceClusterIPRange: {old}",
+		goal:   "to get more addresses, widen it from the same first address, and for any other range, create a second cluster",
+		explanation: "The change moves or shrinks serviceClusterIPRange, so it is refused. In a running cluster, the service CIDR can only " +
+			"be expanded, and must keep its first address.",
 	})
 
 	SpotControlPlane = CodeChangeForbidden.define("SpotControlPlane", message{
-		actor:       Author,
-		text:        "AWS would replace this control-plane node without checking etcd quorum; {do}",
-		remedy:      "restore onDemandBase and onDemandAboveBase in its mixedInstancesPolicy, or remove that policy",
-		goal:        "to change how the node is paid for, set or remove maxPrice in a group without that policy",
-		explanation: "Auto Scaling replaces running instances until the group has the requested share of spot instances.",
+		actor:  Author,
+		text:   "AWS would replace this control-plane node without checking etcd quorum; {do}",
+		remedy: "undo your edit of onDemandBase and onDemandAboveBase in its mixedInstancesPolicy, or remove that policy",
+		goal:   "to change how the node is paid for, set or remove maxPrice in a group without that policy",
+		explanation: "The change edits the share of spot instances in a control-plane group. Auto Scaling would replace the running " +
+			"instance by itself to meet the new share, so the change is refused.",
 	})
 
 	StopOverridden = CodeChangeForbidden.define("StopOverridden", message{
-		actor:       Author,
-		text:        "a lifecycle override keeps this group running, so the cluster cannot stop; {do}",
-		remedy:      "take the group out of quorate.dev/lifecycle-overrides, or have its owner scale it to zero",
-		explanation: "To stop a cluster, Quorate must be able to scale every group to zero.",
+		actor:  Author,
+		text:   "a lifecycle override keeps this group running, so the cluster cannot stop; {do}",
+		remedy: "take the group out of quorate.dev/lifecycle-overrides, or have its owner scale it to zero",
+		explanation: "The manifests scale every group to zero, to stop the cluster. But quorate.dev/lifecycle-overrides tells Quorate not " +
+			"to change this group.",
 	})
 
 	SubnetImmutable = CodeChangeForbidden.define("SubnetImmutable", message{
 		actor:  Author,
-		text:   "AWS cannot change it on a subnet; {do}",
-		remedy: "restore its {field} in subnets",
-		goal: "to use another, add a subnet with a new name and a free range, move the groups there, and keep the old one if a " +
+		text:   "AWS cannot change this setting of a subnet; {do}",
+		remedy: "undo your edit of its {field} in subnets",
+		goal: "to use another zone or CIDR, add a subnet with a new name and a free CIDR, move the groups there, and keep the old one if a " +
 			"load balancer is in it",
 		explanation: "The zone and the ranges of a subnet are fixed when it is created. You can add a subnet with a new name, and " +
 			"move workers to it. The old one must stay if a load balancer of the cluster is in it.",
@@ -232,11 +247,13 @@ var (
 
 	VolumeImmutable = CodeChangeForbidden.define("VolumeImmutable", message{
 		actor: Author,
-		text: "AWS cannot change it on a volume, and an etcd volume is never replaced in a cluster of fewer than three members, " +
+		text: "AWS cannot change this setting of a volume, and an etcd volume is never replaced in a cluster of fewer than three members, " +
 			"or to remove encryption; {do}",
-		remedy:      "restore {field} in etcdMembers",
-		goal:        "to change anything but the removal of encryption, first grow the control plane to three nodes",
-		explanation: "A member with a new volume copies its data from the other etcd members. See docs/how-to/replace-an-etcd-member.md.",
+		remedy: "undo your edit of {field} in etcdMembers",
+		goal:   "to change anything but the removal of encryption, first grow the control plane to three nodes",
+		explanation: "The change edits a setting of an etcd volume that AWS fixes at creation. Quorate would have to give the member a new, " +
+			"empty volume, and let it copy the data from the other members. That needs at least three members, and Quorate never does it to " +
+			"remove encryption. See docs/how-to/replace-an-etcd-member.md.",
 	})
 
 	VolumeShrinks = CodeChangeForbidden.define("VolumeShrinks", message{
@@ -260,7 +277,7 @@ var (
 	VPCRangeImmutable = CodeChangeForbidden.define("VPCRangeImmutable", message{
 		actor:  Author,
 		text:   "AWS cannot change the CIDR of a VPC; {do}",
-		remedy: "restore networkCIDR",
+		remedy: "undo your edit of networkCIDR",
 		goal:   "to get more addresses, list a range that does not overlap it in additionalNetworkCIDRs",
 		explanation: "The primary CIDR of a VPC is fixed when it is created. For more addresses, list a range that does not overlap " +
 			"it in additionalNetworkCIDRs.",
@@ -272,8 +289,9 @@ var (
 		remedy: "remove sslCertificate and sslPolicy from api.loadBalancer",
 		goal: "to serve that certificate, create a second load balancer yourself, and list its target group in the groups' " +
 			"externalLoadBalancers",
-		explanation: "Workers use the load balancer with useForInternalApi, and in a cluster without a hosted zone. They cannot use " +
-			"port 8443.",
+		explanation: "With sslCertificate, the load balancer terminates TLS on port 443, so client certificates do not reach the API " +
+			"server. This cluster's workers connect through that port, because it has useForInternalApi or no hosted zone. They cannot use " +
+			"port 8443, so the change is refused.",
 	})
 )
 
@@ -304,8 +322,8 @@ var (
 			"restores a backup; {do}",
 		remedy: "set version: {old} for {etcd} in etcdClusters",
 		goal:   "to upgrade, raise it by one minor version in each commit, and for an older etcd, create a second cluster",
-		explanation: "The Kubernetes API would be down during the restore. Upgrade one minor version at a time, as far as kops " +
-			"supports.",
+		explanation: "The change downgrades etcd, or skips a minor version. It is refused, because the Kubernetes API would be down while " +
+			"etcd-manager restores the backup. Upgrade one minor version at a time, as far as kops supports.",
 	})
 
 	IssuerChanged = CodeChangeNeedsSteps.define("IssuerChanged", message{
@@ -313,7 +331,8 @@ var (
 		text:  "API servers with the new issuer and those with the old one would refuse each other's tokens; {do}",
 		remedy: "add {new} to kubeAPIServer.additionalServiceAccountIssuers first, and swap it with {old} when all API servers " +
 			"have it",
-		explanation: "Pods could not authenticate to the Kubernetes API.",
+		explanation: "The change gives service account tokens another issuer. During the rollout, old and new API servers run side by side, " +
+			"so pods could not authenticate reliably. All API servers must accept both issuers before you switch.",
 	})
 
 	MemberReplacementMixed = CodeChangeNeedsSteps.define("MemberReplacementMixed", message{
@@ -325,7 +344,7 @@ var (
 
 	EtcdManagerTooOld = CodeChangeNeedsSteps.define("EtcdManagerTooOld", message{
 		actor:  Author,
-		text:   "{group} runs etcd-manager {version}, and replacing a member takes {least} or newer; {do}",
+		text:   "{group} runs etcd-manager {version}, and replacing a member needs {least} or newer; {do}",
 		remedy: "revert this change, upgrade to kops 1.36.2 or newer in a commit of its own, and let the control plane roll first",
 		explanation: "An older etcd-manager cannot add a member that has an empty volume. Quorate reads the version from the tag of the " +
 			"etcd-manager image.",
@@ -333,12 +352,12 @@ var (
 
 	RangeNotFreeYet = CodeChangeNeedsSteps.define("RangeNotFreeYet", message{
 		actor:  Author,
-		text:   "it needs addresses of {other}, which is removed only at the end of the plan; {do}",
-		remedy: "choose a free range",
-		goal: "to reuse this one, remove {other} in one commit, if the cluster can run without it, and use the range in the " +
-			"next",
-		explanation: "Quorate creates new resources before it deletes old ones, and AWS does not allow overlapping CIDRs. If the " +
-			"cluster can run without the old range, you can remove it in one commit and reuse it in the next.",
+		text:   "its CIDR overlaps that of {other}, which is removed only at the end of the plan; {do}",
+		remedy: "choose a free CIDR",
+		goal:   "to reuse the CIDR if the cluster can run without {other}, remove that in a commit of its own first",
+		explanation: "The plan adds a CIDR that overlaps the CIDR of a resource that it deletes. Quorate creates new resources before it " +
+			"deletes old ones, and AWS does not allow the overlap. If the cluster can run without the old resource, use two commits: remove " +
+			"the resource first, and then reuse its CIDR.",
 	})
 
 	StoppedCannotChange = CodeChangeNeedsSteps.define("StoppedCannotChange", message{
@@ -359,25 +378,26 @@ var (
 	ReplacedWhileInUse = CodeChangeNeedsSteps.define("ReplacedWhileInUse", message{
 		actor:  Author,
 		text:   "it would be replaced, but {user} uses it and is not in the manifests; {do}",
-		remedy: "revert the change, or first have its owner point that elsewhere",
-		explanation: "A NAT gateway with another subnet or Elastic IP has a new ID. Quorate updates only the routes of the manifests, " +
-			"so any other route would drop its traffic.",
+		remedy: "revert the change, or first have its owner point it to something else",
+		explanation: "The change needs a new resource with a new ID, as when a NAT gateway gets another subnet or Elastic IP. Something " +
+			"outside the manifests, such as another team's route, still points to the old one. Quorate would not update that route, so it " +
+			"would drop its traffic.",
 	})
 
 	NodePoolModeChanged = CodeChangeNeedsSteps.define("NodePoolModeChanged", message{
 		actor:  Author,
 		text:   "Karpenter's group {group} cannot gain or lose its minSize; {do}",
 		remedy: "rename the group in the same commit",
-		explanation: "A minSize above zero makes a NodePool static, and Kubernetes refuses to switch an existing one between static " +
-			"and dynamic. A renamed group gets a new NodePool.",
+		explanation: "A group with a minSize above zero gets a static NodePool, and any other group gets a dynamic one. An existing " +
+			"NodePool cannot change between the two. Renaming the group creates a new NodePool.",
 	})
 
 	AppliedSpecUnknown = CodeChangeNeedsSteps.define("AppliedSpecUnknown", message{
 		actor:  Author,
 		text:   "the state store has no readable copy of the applied cluster spec, so this change cannot be checked against it; {do}",
 		remedy: "first apply the manifests that the cluster runs, which writes the file again",
-		explanation: "Quorate compares the network plugin, address ranges and etcd settings with cluster-completed.spec before it " +
-			"changes any node.",
+		explanation: "Before it changes a node, Quorate compares the network plugin, the CIDRs and the etcd settings with those that the " +
+			"cluster runs. It reads those from cluster-completed.spec in the state store, which is missing or unreadable.",
 	})
 )
 
@@ -387,17 +407,19 @@ var (
 		"The change would cut something off. Revert it, or accept that with its confirmation ID.")
 
 	NetworkWouldBeCut = CodeRiskUnconfirmed.define("NetworkWouldBeCut", message{
-		actor:       Author,
-		text:        "pods on old instances and pods on new ones cannot reach each other until every instance is replaced; {do}",
-		remedy:      "go back to {old}, or set quorate.dev/confirm: {confirm}",
-		explanation: "Nodes with different network plugins, or with different tunnels, routes or encryption, drop each other's packets.",
+		actor:  Author,
+		text:   "pods on old instances and pods on new ones cannot reach each other until every instance is replaced; {do}",
+		remedy: "go back to {old}, or set quorate.dev/confirm: {confirm}",
+		explanation: "The change switches the network plugin, or its tunnel, routes or encryption. Old and new nodes would drop each " +
+			"other's packets during the rollout, so it waits until you accept that outage.",
 	})
 
 	EncryptionKeyWouldBeLost = CodeRiskUnconfirmed.define("EncryptionKeyWouldBeLost", message{
-		actor:       Author,
-		text:        "the API servers would lose an encryption key, and could not read the Secrets that were written with it; {do}",
-		remedy:      "keep the key, or rewrite all Secrets without it and set quorate.dev/confirm: {confirm}",
-		explanation: "etcd and its backups keep the data encrypted. See docs/reference/change-effects.md.",
+		actor:  Author,
+		text:   "the API servers would lose an encryption key, and could not read the Secrets that were written with it; {do}",
+		remedy: "keep the key, or rewrite all Secrets without it and set quorate.dev/confirm: {confirm}",
+		explanation: "The change removes a key from the API servers' encryption configuration. Secrets in etcd and in its backups may still " +
+			"be encrypted with that key. See docs/reference/change-effects.md.",
 	})
 
 	APIRecordWouldGoStale = CodeRiskUnconfirmed.define("APIRecordWouldGoStale", message{
@@ -413,9 +435,10 @@ var (
 		text:  "a new node of {groups} would have no way to the internet, and could not download Kubernetes; {do}",
 		remedy: "keep its public address, use a Private subnet, or set egressProxy or mirrors under assets; " +
 			"if it needs none of these, set quorate.dev/confirm: {confirm}",
-		shortRemedy: "keep its way out, or set quorate.dev/confirm: {confirm}",
-		explanation: "An internet gateway serves only instances with a public address. A control-plane node is terminated before " +
-			"its successor is launched, so one that cannot boot costs an etcd member.",
+		shortRemedy: "keep its internet access, or set quorate.dev/confirm: {confirm}",
+		explanation: "After the change, new control-plane nodes would have no public address, in a subnet whose internet gateway serves " +
+			"only instances with one. Quorate terminates a control-plane node before it launches the replacement. If that cannot boot, etcd " +
+			"is left with one member fewer.",
 	})
 
 	VolumesStranded = CodeRiskUnconfirmed.define("VolumesStranded", message{
@@ -429,15 +452,17 @@ var (
 		actor:  Author,
 		text:   "no target would be left in {balancers}",
 		remedy: "list it under externalLoadBalancers of a group that has nodes, or set quorate.dev/confirm: {confirm}",
-		explanation: "The change deletes, renames, detaches or scales to zero the last group of workers that serves a load balancer. " +
-			"A new group has only the load balancers that its manifest lists, and none that another tool has attached to the old one.",
+		explanation: "The change leaves a load balancer without workers to send traffic to. It deletes, renames, detaches or scales to zero " +
+			"the last group behind that load balancer. A new or renamed group is attached only to the load balancers in its own manifest, " +
+			"even if another tool attached more to the old group.",
 	})
 
 	WorkloadsStranded = CodeRiskUnconfirmed.define("WorkloadsStranded", message{
-		actor:       Author,
-		text:        "no node would match {workloads}",
-		remedy:      "keep the label, or set quorate.dev/confirm: {confirm}",
-		explanation: "The change takes a label from the last node that a running workload selects.",
+		actor:  Author,
+		text:   "no node would match {workloads}",
+		remedy: "keep the label, or set quorate.dev/confirm: {confirm}",
+		explanation: "The change removes a node label that a running workload selects, and no other node has that label. New pods of the " +
+			"workload could not be scheduled.",
 	})
 
 	CommitDropped = CodeRiskUnconfirmed.define("CommitDropped", message{
@@ -452,8 +477,9 @@ var (
 		text:        "the branch shares no history with commit {commit}, which was last applied; {do}",
 		remedy:      "push that history again, or run quorate apply --confirm {id}",
 		shortRemedy: "see quorate status",
-		explanation: "Another repository may have taken the name of yours. The ID works only in --confirm, because its owner could " +
-			"commit an annotation too.",
+		explanation: "Either the branch's whole history was replaced, or another repository has taken the name of yours. Quorate applies " +
+			"nothing from it until you confirm. The ID works only on the command line, because the owner of another repository could commit " +
+			"an annotation too.",
 	})
 )
 
@@ -484,15 +510,16 @@ var (
 	})
 
 	GatewayElsewhere = CodeResourceConflict.define("GatewayElsewhere", message{
-		actor:       Operator,
-		text:        "it is attached to another VPC; {do}",
-		remedy:      "detach it there, or remove the cluster's tags from it",
-		explanation: "Detaching the gateway would cut the other VPC off from the internet.",
+		actor:  Operator,
+		text:   "the internet gateway is attached to another VPC; {do}",
+		remedy: "detach it there, or remove the cluster's tags from it",
+		explanation: "This internet gateway has the cluster's tags, but is attached to another VPC. Quorate does not detach it, because " +
+			"that would cut the other VPC off from the internet.",
 	})
 
 	TargetGroupImmutable = CodeResourceConflict.define("TargetGroupImmutable", message{
 		actor:       Operator,
-		text:        "AWS cannot change it on a target group, or create a second one with the same name; {do}",
+		text:        "AWS cannot change this setting of a target group, or create a second one with the same name; {do}",
 		remedy:      "delete the listener and the target group by hand, and Quorate recreates them",
 		explanation: "The plan would change the VPC, port or protocol of a target group. These are fixed when it is created.",
 	})
@@ -527,10 +554,11 @@ var (
 	})
 
 	DeletionBlocked = CodeResourceConflict.define("DeletionBlocked", message{
-		actor:       Operator,
-		text:        "the deletion is blocked by {leftovers}",
-		remedy:      "remove it; quorate plan lists what is left over",
-		explanation: "A resource that Quorate did not create depends on one that must be deleted.",
+		actor:  Operator,
+		text:   "the deletion is blocked by {leftovers}",
+		remedy: "remove it; quorate plan lists what is left over",
+		explanation: "The cluster is being deleted, but a resource that Quorate did not create still uses one of the cluster's resources. " +
+			"An example is the load balancer of a Service, which uses the subnets. The deletion continues once you remove it.",
 	})
 
 	ForeignInstances = CodeResourceConflict.define("ForeignInstances", message{
@@ -578,14 +606,16 @@ var (
 			"{do}",
 		remedy: "open port 8443 in your firewalls, and move these clients to it (kops export kubeconfig --admin), including a " +
 			"kubeconfig given to Quorate",
-		explanation: "With sslCertificate, only port 8443 forwards TLS to the API servers.",
+		explanation: "The change sets sslCertificate on the API's load balancer, which then terminates TLS on port 443. Only port 8443 " +
+			"passes TLS through to the API servers.",
 	})
 
 	APICertificateRemoved = CodeAPIAccessChanges.define("APICertificateRemoved", message{
-		actor:       Operator,
-		text:        "port 8443 closes, so API clients that use it, or that do not trust the cluster's CA, lose access; {do}",
-		remedy:      "move them to port 443 and the cluster's CA (kops export kubeconfig), including a kubeconfig given to Quorate",
-		explanation: "Without sslCertificate, port 443 forwards TLS to the API servers.",
+		actor:  Operator,
+		text:   "port 8443 closes, so API clients that use it, or that do not trust the cluster's CA, lose access; {do}",
+		remedy: "move them to port 443 and the cluster's CA (kops export kubeconfig), including a kubeconfig given to Quorate",
+		explanation: "The change removes sslCertificate from the API's load balancer. Port 443 then passes TLS through to the API servers, " +
+			"so clients see the cluster's own certificate.",
 	})
 
 	APIRecordGoesStale = CodeAPIAccessChanges.define("APIRecordGoesStale", message{
@@ -690,14 +720,16 @@ var (
 	SpotShareChanged = CodeChangeExplained.define("SpotShareChanged", message{
 		actor: AWS,
 		text:  "AWS replaces running instances by itself to meet the new share of spot instances",
-		explanation: "As with kops, it launches each replacement first, and only the node termination handler drains the old node. To " +
-			"have Quorate drain the nodes at the pace of rollingUpdate, rename the instance group in the same commit.",
+		explanation: "The change edits the share of spot instances in a worker group. As with kops, AWS launches each replacement first, " +
+			"and only the node termination handler drains the old node. To have Quorate drain the nodes at the pace of rollingUpdate, rename " +
+			"the instance group in the same commit.",
 	})
 
 	TemplateRestored = CodeChangeExplained.define("TemplateRestored", message{
-		actor:       Service,
-		text:        "the group gets the launch template back that its nodes already run",
-		explanation: "No node is replaced. The change has the risk of a rollout, because it decides what the next node runs.",
+		actor: Service,
+		text:  "the group returns to the launch template that its nodes already run",
+		explanation: "The group's launch template goes back to what its running nodes were launched from, as after a revert. No node is " +
+			"replaced. For approvals it still counts as a rollout, because it decides what the next node runs.",
 	})
 
 	SurplusDrained = CodeChangeExplained.define("SurplusDrained", message{
@@ -721,7 +753,7 @@ var (
 	RulesOverridden = CodeChangeExplained.define("RulesOverridden", message{
 		actor: Service,
 		text:  "windows, freezes and the order of environments are overridden for each plan that quorate.dev/confirm names",
-		explanation: "The ID in quorate.dev/confirm lets one plan of one cluster be applied without waiting for a maintenance window, " +
-			"the end of a freeze, or an earlier environment such as staging.",
+		explanation: "quorate.dev/confirm has the ID that marks this cluster's plan as urgent, which begins with now-. So this plan does " +
+			"not wait for a maintenance window, the end of a freeze, or an earlier environment such as staging.",
 	})
 )

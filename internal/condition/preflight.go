@@ -8,7 +8,7 @@ var (
 
 	LaunchRefused = CodeLaunchRefused.define("LaunchRefused", message{
 		actor:       Author,
-		text:        "EC2 cannot launch an instance from it: {why}; {do}",
+		text:        "EC2 cannot launch an instance from this template: {why}; {do}",
 		remedy:      "correct the instance group",
 		explanation: "EC2 rejected a dry run of the launch template.",
 	})
@@ -154,10 +154,11 @@ var (
 	})
 
 	IssuerBucketPrivate = CodePrerequisiteMissing.define("IssuerBucketPrivate", message{
-		actor:       Operator,
-		text:        "bucket {bucket} has ACLs disabled and no public policy, so AWS could not read the service account keys; {do}",
-		remedy:      "allow public policies in the bucket's Block Public Access settings, and add one that allows s3:GetObject to all",
-		explanation: "The documents in a discoveryStore must be readable without credentials.",
+		actor:  Operator,
+		text:   "bucket {bucket} has ACLs disabled and no public policy, so AWS could not read the public service account keys; {do}",
+		remedy: "allow public policies in the bucket's Block Public Access settings, and add one that allows s3:GetObject to all",
+		explanation: "AWS verifies service account tokens with the public keys in the discoveryStore bucket. It reads them without " +
+			"credentials, so they must be readable by everyone.",
 	})
 
 	KeyDisabled = CodePrerequisiteMissing.define("KeyDisabled", message{
@@ -184,17 +185,19 @@ var (
 	})
 
 	LifecycleDependencyMissing = CodePrerequisiteMissing.define("LifecycleDependencyMissing", message{
-		actor:       Operator,
-		text:        "it needs {resource}, which does not exist and has the lifecycle override {override}; {do}",
-		remedy:      "ask its owner to create it, or remove the override",
-		explanation: "The lifecycle override tells Quorate not to create this resource.",
+		actor:  Operator,
+		text:   "it needs {resource}, which does not exist and has the lifecycle override {override}; {do}",
+		remedy: "ask its owner to create it, or remove the override",
+		explanation: "A resource in the plan depends on another that does not exist. Quorate does not create the missing resource, because " +
+			"quorate.dev/lifecycle-overrides leaves it to someone else.",
 	})
 
 	LifecycleValidationFailed = CodePrerequisiteMissing.define("LifecycleValidationFailed", message{
-		actor:       Operator,
-		text:        "it {problem}, and has the lifecycle override {override}; {do}",
-		remedy:      "ask its owner to correct it, or use ExistsAndWarnIfChanges",
-		explanation: "As in kops, ExistsAndValidates stops the update unless the resource matches the manifests.",
+		actor:  Operator,
+		text:   "it {problem}, and has the lifecycle override {override}; {do}",
+		remedy: "ask its owner to correct it, or use ExistsAndWarnIfChanges",
+		explanation: "quorate.dev/lifecycle-overrides leaves this resource to someone else, with ExistsAndValidates. As in kops, the update " +
+			"is then refused unless the resource exists and matches the manifests.",
 	})
 )
 
@@ -233,7 +236,7 @@ var (
 	SubnetsOverlap = CodeAddressesUnavailable.define("SubnetsOverlap", message{
 		actor:       Author,
 		text:        "its range {range} overlaps {taken} of subnet {other}, which is in the VPC already; {do}",
-		remedy:      "give it a free range",
+		remedy:      "give it a free CIDR",
 		explanation: "The subnets of a VPC cannot overlap.",
 	})
 )
@@ -248,9 +251,9 @@ var (
 		remedy: "set quorate.dev/refresh-image to any new value, or change spec.image; " +
 			"or have its owner enable and share it, and check the account's Allowed AMIs",
 		shortRemedy: "set quorate.dev/refresh-image, or allow it",
-		explanation: "These groups cannot launch instances, so Quorate terminates none of their instances. Other groups and changes are " +
-			"not affected. Setting the annotation to any new value resolves spec.image to an AMI again. EC2 does not say why it hides " +
-			"an AMI. If the account's Allowed AMIs setting rejects it, that may reject a newer one too.",
+		explanation: "These groups cannot launch instances, so Quorate terminates none of their instances. Other groups and changes are not " +
+			"affected. A new value of quorate.dev/refresh-image makes Quorate look up spec.image again. EC2 does not say why the AMI is " +
+			"unavailable. Check the account's Allowed AMIs setting, because it may reject a newer AMI too.",
 	})
 )
 

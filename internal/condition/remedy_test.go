@@ -61,10 +61,10 @@ func TestEachForbiddenChangeSaysHowToReachItsGoal(t *testing.T) {
 func TestTheGoalIsLeftOutWhereSpaceIsLimited(t *testing.T) {
 	refusal := Of(VPCRangeImmutable)
 
-	if got := refusal.Remedy(); !strings.HasPrefix(got, "restore networkCIDR; to get more addresses, ") {
+	if got := refusal.Remedy(); !strings.HasPrefix(got, "undo your edit of networkCIDR; to get more addresses, ") {
 		t.Errorf("remedy = %q, want the way back, and then the way to the goal", got)
 	}
-	if got := refusal.Shorten().Remedy(); got != "restore networkCIDR" {
+	if got := refusal.Shorten().Remedy(); got != "undo your edit of networkCIDR" {
 		t.Errorf("short remedy = %q, want only the way back", got)
 	}
 }

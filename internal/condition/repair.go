@@ -52,9 +52,10 @@ var (
 		actor:  Author,
 		text:   "{outage}, so instance {instance} in {zone} is not replaced{evidence}; {do}",
 		remedy: "as a last resort, if {instance} is broken, set quorate.dev/confirm: {confirm}",
-		explanation: "Unless it sees quorum, Quorate replaces a running control-plane instance by itself only if that has not attached " +
-			"its etcd volumes within quorate.dev/ready-within. The volumes and their data are kept. If Quorate is only cut off from the " +
-			"cluster, replacing a working node can cost quorum.",
+		explanation: "etcd has no quorum as far as Quorate can see, and this control-plane instance is still running. It may be healthy and " +
+			"only unreachable from Quorate, and replacing it could then cost quorum. So Quorate asks first. A replacement keeps the etcd " +
+			"volumes and their data. Quorate replaces an instance without asking only if it has not attached its volumes within " +
+			"quorate.dev/ready-within.",
 	})
 )
 
@@ -92,8 +93,8 @@ var (
 		text:  "instance {instance} of {group} {why}; {doubt}; {do}",
 		remedy: "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}; " +
 			"if its successor fails too, revert the last change to the group's image or instance types",
-		explanation: "Quorate terminates a worker only if it is new, two independent health checks fail, and none reports it healthy. A " +
-			"rollout that needs this worker's capacity waits.",
+		explanation: "This worker seems broken, but Quorate does not replace it by itself. It does so only if the instance is new, two " +
+			"independent health checks fail, and none reports it healthy. A rollout that needs this worker's capacity waits.",
 	})
 )
 

@@ -66,16 +66,17 @@ var (
 		actor:  Author,
 		text:   "{why}; {do}",
 		remedy: "{otherwise}set quorate.dev/confirm: {confirm}",
-		explanation: "quorate.dev/restore needs a confirmation ID, which depends on the backup, the etcd volumes and whether etcd has " +
-			"quorum. An ID expires after four hours. An ID from an outage also expires when etcd recovers. Meanwhile no other change is " +
-			"applied, but failed nodes are still replaced.",
+		explanation: "The Cluster has quorate.dev/restore, but no valid confirmation ID for that restore. An ID is for one backup and the " +
+			"current etcd volumes. It expires after four hours, or when etcd loses or regains quorum. Until you confirm or remove the " +
+			"annotation, no other change is applied, but failed nodes are still replaced.",
 	})
 
 	RestoreKeepsZones = CodeRestoreUnconfirmed.define("RestoreKeepsZones", message{
-		actor:       Author,
-		text:        "the restore in progress has its etcd volumes in other zones; {do}",
-		remedy:      "to start over in the new zones, confirm a new ID from quorate backups",
-		explanation: "A restore keeps the zones that it started with.",
+		actor:  Author,
+		text:   "the restore in progress has its etcd volumes in other zones; {do}",
+		remedy: "to start over in the new zones, confirm a new ID from quorate backups",
+		explanation: "A commit has moved control-plane nodes to other zones during a restore of etcd. The restore has already created its " +
+			"volumes in the old zones, and cannot move them.",
 	})
 )
 
@@ -117,9 +118,10 @@ var (
 		actor:  Author,
 		text:   "etcd {version} cannot be restored on these nodes: {why}; {do}",
 		remedy: "in the same commit, set {fix}",
-		explanation: "Restoring a backup of etcd 3.6 requires etcdutl. kops provides it only with Kubernetes 1.33 and containerd 2.1 or " +
-			"later, and etcd-manager uses it from kops 1.34.3 and 1.35.1 on. A newer etcd-manager image is not enough, because it needs " +
-			"an etcd release that older kops versions do not install. Without etcdutl, the restore could never finish.",
+		explanation: "To restore a backup of etcd 3.6, the control-plane nodes need the program etcdutl. That takes Kubernetes 1.33, " +
+			"containerd 2.1, and kops 1.34.3 or 1.35.1, or later versions. A newer etcd-manager image alone is not enough, because it needs " +
+			"an etcd release that older versions of kops do not install. Without etcdutl the restore could never finish, so it does not " +
+			"begin.",
 	})
 
 	RestoreConflict = CodeRestoreImpossible.define("RestoreConflict", message{
@@ -146,10 +148,11 @@ var (
 
 	RestoreLacksVolumes = CodeRestoreImpossible.define("RestoreLacksVolumes", message{
 		actor:  Operator,
-		text:   "nothing was stopped, because AWS has not provided the new volume {volumes}; {do}",
+		text:   "the restore has not begun, because AWS has not provided the new volume {volumes}; {do}",
 		remedy: "check the EBS quotas, and that Quorate's role may use the volume's KMS key; then confirm with a new ID from quorate backups",
-		explanation: "A restore creates its volumes before it stops the control plane. EC2 accepts a request whose KMS key the role may " +
-			"not use, and then fails or discards the volume. An encrypted volume that names no key gets the account's default key.",
+		explanation: "The restore has not begun, and the control plane is as it was. A restore first creates new etcd volumes, and AWS did " +
+			"not deliver them. If the role may not use a volume's KMS key, EC2 accepts the request, and then fails or discards the volume. An " +
+			"encrypted volume that names no key uses the account's default key.",
 	})
 
 	RestoreCustomImage = CodeRestoreImpossible.define("RestoreCustomImage", message{
@@ -224,8 +227,9 @@ var (
 	RestoreStarting = CodeRestoreProgress.define("RestoreStarting", message{
 		actor: AWS,
 		text:  "restore 2/3, starting the control plane: waiting for {what}",
-		explanation: "The control plane starts on new, empty volumes. The first member gets its volume before the others. Most " +
-			"control-plane zones must be up; if they are not, move the nodes and confirm a new ID from quorate backups in one commit.",
+		explanation: "The control plane starts on new, empty volumes, and the first member gets its volume before the others. Most " +
+			"control-plane zones must be up for that. If they are not, make one commit that moves the nodes to other zones and confirms a new " +
+			"ID from quorate backups.",
 	})
 
 	RestoreRunning = CodeRestoreProgress.define("RestoreRunning", message{
@@ -243,14 +247,15 @@ var (
 	RestoreFencing = CodeRestoreProgress.define("RestoreFencing", message{
 		actor: AWS,
 		text:  "restore 3/3: the data is restored; waiting for {what}",
-		explanation: "An etcd-manager that was leader during the restore can keep the restore command in memory, and would run it again " +
-			"when it next becomes leader. Quorate replaces every control-plane node on which that is possible.",
+		explanation: "Quorate is replacing the control-plane nodes whose etcd-manager may have been leader during the restore. Such an " +
+			"etcd-manager can keep the restore command in memory, and would restore the backup again when it next becomes leader.",
 	})
 
 	RestoreWaits = CodeRestoreProgress.define("RestoreWaits", message{
-		actor:       Service,
-		text:        "a restore of etcd from backup {backup} is confirmed, and begins as soon as nothing holds it back",
-		explanation: "To cancel the restore, remove quorate.dev/restore. Its confirmation expires after four hours.",
+		actor: Service,
+		text:  "a restore of etcd from backup {backup} is confirmed, and begins as soon as nothing holds it back",
+		explanation: "Something else, such as a pause, keeps the restore from starting. Its confirmation expires after four hours. To " +
+			"cancel the restore, remove quorate.dev/restore.",
 	})
 
 	RestoreExpired = CodeRestoreProgress.define("RestoreExpired", message{
@@ -261,8 +266,9 @@ var (
 	})
 
 	Restored = CodeRestoreProgress.define("Restored", message{
-		actor:       Service,
-		text:        "restored backup {backup} ({keys} keys at revision {from}) in {took}; etcd is now at revision {revision}",
-		explanation: "Quorate now replaces the workers, because they have seen newer data than the backup.",
+		actor: Service,
+		text:  "restored backup {backup} ({keys} keys at revision {from}) in {took}; etcd is now at revision {revision}",
+		explanation: "The restore has finished. Quorate now replaces the workers, because they have seen newer data than the backup, and " +
+			"may miss later changes.",
 	})
 )

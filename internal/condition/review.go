@@ -92,8 +92,9 @@ var (
 		actor:  Reviewer,
 		text:   "{subject} needs {needed}, and has {has}; not counted: {ignored}",
 		remedy: "ask a reviewer",
-		explanation: "A reviewer must have write access, and be named by the rule or be a direct member of its team. The author and bots " +
-			"do not count. An approval ends when the pull request's edits change, or have reached the branch.",
+		explanation: "Someone has approved, but the approval does not count. A reviewer needs write access, and must be named in " +
+			"quorate.yaml or be a direct member of a team that is. The author and bots never count. An approval also ends when the pull " +
+			"request's edits change, or are already on the base branch.",
 	})
 
 	ApprovalOutdated = CodeApprovalsMissing.define("ApprovalOutdated", message{
@@ -108,8 +109,8 @@ var (
 		actor:  Author,
 		text:   "in the merge queue, {subject} lacks approvals",
 		remedy: "have the new plan approved, and queue it again",
-		explanation: "The queue's commit has a risk that the reviewers of its pull requests have not approved. Once those ahead are " +
-			"merged, the plan of this one shows it.",
+		explanation: "Combined with the pull requests ahead of it in the merge queue, this one has a risk that no reviewer has approved. " +
+			"Wait until those are merged. Its own plan then shows that risk, and can be approved.",
 	})
 )
 
@@ -149,8 +150,9 @@ var (
 		text:        "commit {commit} is not applied without its approvals: {why}; {do}",
 		remedy:      "revert it, merge an approved pull request for this cluster, or run quorate apply --confirm {id}",
 		shortRemedy: "revert it, or get it approved",
-		explanation: "Repairs, a pause and more workers go on. The ID works only in --confirm, because whoever has pushed the commit " +
-			"could push an annotation too.",
+		explanation: "The commit reached the branch without the approvals that quorate.yaml requires, so the cluster stays at its last " +
+			"authorized manifests. Quorate still repairs nodes, obeys a pause, and adds workers. The ID works only on the command line, " +
+			"because whoever pushed the commit could push an annotation too.",
 	})
 
 	RulesNotApproved = CodeNotApproved.define("RulesNotApproved", message{
@@ -158,13 +160,15 @@ var (
 		text:        "commit {commit} edits quorate.yaml without its approvals: {why}; {do}",
 		remedy:      "revert it, or merge an approved pull request that edits quorate.yaml",
 		shortRemedy: "revert it, or get it approved",
-		explanation: "The last authorised rules stay in force, and no cluster changes whose environment has approvals.",
+		explanation: "Quorate keeps using the last authorized quorate.yaml. Until this is resolved, it applies no change to a cluster whose " +
+			"environment requires approvals.",
 	})
 
 	ApprovalsUnchecked = CodeNotApproved.define("ApprovalsUnchecked", message{
-		actor:       Service,
-		text:        "the approvals of commit {commit} cannot be checked yet: {why}",
-		explanation: "The service asks again at each poll. Meanwhile, quorate apply can apply the commit, with the ID that it prints.",
+		actor: Service,
+		text:  "the approvals of commit {commit} cannot be checked yet: {why}",
+		explanation: "Before it applies a commit, the service reads its approvals from the Git host. That has failed, and it asks again at " +
+			"each poll. If you cannot wait, run quorate apply, and confirm the ID that it prints.",
 	})
 )
 
@@ -184,8 +188,8 @@ var (
 		actor:  Operator,
 		text:   "no change can be approved: plain Git has no pull requests; {do}",
 		remedy: "set --host and its token",
-		explanation: "quorate.yaml asks for approvals, which needs a Git host such as GitHub or Gitea. Until then, each commit that " +
-			"needs one blocks its cluster.",
+		explanation: "quorate.yaml requires approvals, which Quorate reads from the API of GitHub, GitLab or Gitea. The service is " +
+			"connected to none of these, so each commit that needs an approval blocks its cluster.",
 	})
 
 	EnforcementUnknown = CodeApprovalsNotEnforced.define("EnforcementUnknown", message{

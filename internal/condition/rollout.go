@@ -21,10 +21,11 @@ var (
 	RecordLost = CodeRollHalted.define("RecordLost", message{
 		actor:         Author,
 		text:          "halted: the record of the rollout of {group} is lost",
-		remedy:        "revert, or check pods and set quorate.dev/confirm: {confirm}",
-		forwardRemedy: "check pods, and set quorate.dev/confirm: {confirm}",
-		explanation: "The state store no longer has rollout.json, so Quorate cannot tell what the rollout has broken. Check your " +
-			"workloads before you confirm: what fails now counts as having failed before. Repairs and more capacity do not wait.",
+		remedy:        "revert, or check your workloads and set quorate.dev/confirm: {confirm}",
+		forwardRemedy: "check your workloads, and set quorate.dev/confirm: {confirm}",
+		explanation: "rollout.json is missing from the state store, so Quorate no longer knows what was healthy before the rollout. Check " +
+			"that your workloads are healthy before you confirm. After that, a workload that is already failing does not halt the rollout. " +
+			"Meanwhile, Quorate still repairs nodes and scales groups up.",
 	})
 
 	RollStillHalted = CodeRollHalted.define("RollStillHalted", message{
@@ -33,7 +34,8 @@ var (
 		remedy:        "revert the change, fix it, or set quorate.dev/confirm: {confirm}",
 		shortRemedy:   "revert, or set quorate.dev/confirm: {confirm}",
 		forwardRemedy: "commit a fix, or set quorate.dev/confirm: {confirm}",
-		explanation:   "No instance is replaced until a commit changes the launch template that failed, or you confirm a retry.",
+		explanation: "A change to this group failed earlier, and its rollout is still stopped. No instance is replaced until a commit " +
+			"changes the launch template that failed, or you confirm a retry.",
 	})
 )
 
@@ -58,9 +60,9 @@ var (
 		remedy:        "revert the change, fix the workload, or set quorate.dev/confirm: {confirm}",
 		shortRemedy:   "revert, or set quorate.dev/confirm: {confirm}",
 		forwardRemedy: "fix the workload, or set quorate.dev/confirm: {confirm}",
-		explanation: "An evicted workload fails on a group's new nodes, or does not fit them. It still runs on old nodes, or has no ready " +
-			"pod left. The group launches its earlier template again, and no node is replaced. The rollout continues if the workload " +
-			"recovers on a new node, or is in quorate.dev/ignore-health.",
+		explanation: "A workload was evicted from old nodes, and its pods fail on the group's new nodes or do not fit there. Any ready pods " +
+			"that it has left are on old nodes. Quorate has set the group back to its earlier launch template, and replaces no more nodes. " +
+			"The rollout continues if the workload recovers on a new node, or if you list it in quorate.dev/ignore-health.",
 	})
 
 	TargetsMissing = CodeHealthRegressed.define("TargetsMissing", message{
@@ -155,10 +157,11 @@ var (
 		"Outdated nodes stay until you ask for their replacement.")
 
 	NodesHeld = CodeNodesHeld.define("NodesHeld", message{
-		actor:       Author,
-		text:        "{nodes} held in {groups}; {do}",
-		remedy:      "to have them replaced, remove rollingUpdate.drainAndTerminate: false",
-		explanation: "With drainAndTerminate: false, only new nodes get a change.",
+		actor:  Author,
+		text:   "{nodes} held in {groups}; {do}",
+		remedy: "to have them replaced, remove rollingUpdate.drainAndTerminate: false",
+		explanation: "These groups have drainAndTerminate: false, so Quorate does not replace their running nodes. Only nodes that are " +
+			"launched later get the change.",
 	})
 
 	NodesKeepSetting = CodeNodesHeld.define("NodesKeepSetting", message{
@@ -172,7 +175,8 @@ var (
 		actor:  Author,
 		text:   "the held nodes of {group} are too old for {version}; {do}",
 		remedy: "set drainAndTerminate: true, or replace them yourself",
-		explanation: "The upgrade waits for them. A kubelet may be three minor versions older than the API servers and never newer, and " +
+		explanation: "The group has drainAndTerminate: false, so its nodes keep their old Kubernetes version. The upgrade waits, because " +
+			"its next step would break the version skew policy. A kubelet may be up to three minor versions older than the API servers, and " +
 			"API servers may differ by one.",
 	})
 
@@ -180,15 +184,17 @@ var (
 		actor:  Author,
 		text:   "the held nodes of {group} may be too old for {version}; {do}",
 		remedy: "plan with access to Kubernetes, or set drainAndTerminate: true",
-		explanation: "Only Kubernetes knows the version of an outdated node. A process that can read it begins the upgrade, unless " +
-			"the node is too old.",
+		explanation: "The group has drainAndTerminate: false, so its nodes keep their old Kubernetes version. This plan has no access to " +
+			"Kubernetes, so it cannot check that version against the version skew policy. A service or command with access checks it, and " +
+			"begins the upgrade if the nodes are new enough.",
 	})
 
 	APIServersHeld = CodeNodesHeld.define("APIServersHeld", message{
-		actor:       Author,
-		text:        "its change waits until {server} has {what}, but that group is held; {do}",
-		remedy:      "remove drainAndTerminate: false from the control plane",
-		explanation: "No worker may be newer than an API server.",
+		actor:  Author,
+		text:   "its change waits until {server} has {what}, but that group is held; {do}",
+		remedy: "remove drainAndTerminate: false from the control plane",
+		explanation: "A worker must not be newer than an API server, so this worker group waits for the control plane. But the control " +
+			"plane has drainAndTerminate: false, so its nodes are not being replaced.",
 	})
 )
 
@@ -198,10 +204,11 @@ var (
 		"Karpenter has nodes that Quorate does not replace or remove. Find out what keeps them.")
 
 	NodesLeftToKarpenter = CodeNodesLeftToKarpenter.define("NodesLeftToKarpenter", message{
-		actor:       Operator,
-		text:        "{nodes} left to Karpenter: {instances}; {do}",
-		remedy:      "if they stay, see why with kubectl describe nodeclaims, or replace them with kubectl delete node",
-		explanation: "Karpenter replaces drifted nodes at its own pace, and Quorate replaces none that belongs to no InstanceGroup.",
+		actor:  Operator,
+		text:   "{nodes} left to Karpenter: {instances}; {do}",
+		remedy: "if they stay, see why with kubectl describe nodeclaims, or replace them with kubectl delete node",
+		explanation: "These nodes do not have the latest change yet. Karpenter replaces such nodes itself, at its own pace. Quorate never " +
+			"replaces a Karpenter node that belongs to no InstanceGroup.",
 	})
 
 	KarpenterLags = CodeNodesLeftToKarpenter.define("KarpenterLags", message{
@@ -212,10 +219,11 @@ var (
 	})
 
 	StopKarpenterNodes = CodeNodesLeftToKarpenter.define("StopKarpenterNodes", message{
-		actor:       Operator,
-		text:        "Karpenter still has instances ({count}), which would outlive the control plane; {do}",
-		remedy:      "set spec.limits.cpu of each NodePool to 0, then run kubectl delete nodeclaims --all",
-		explanation: "Karpenter would replace each node that a stop drains.",
+		actor:  Operator,
+		text:   "Karpenter still has instances ({count}), which would outlive the control plane; {do}",
+		remedy: "set spec.limits.cpu of each NodePool to 0, then run kubectl delete nodeclaims --all",
+		explanation: "The manifests scale all groups to zero, to stop the cluster. Quorate cannot remove Karpenter's nodes itself, because " +
+			"Karpenter would replace each one that it drains.",
 	})
 )
 
@@ -364,8 +372,8 @@ var (
 	NodesNeeded = CodePaceWaits.define("NodesNeeded", message{
 		actor: Service,
 		text:  "instance {instance} stays in service, because {group} needs {needed} Ready, schedulable nodes and would have {left}{others}",
-		explanation: "A worker leaves only if its group keeps its size less maxUnavailable. A node that is cordoned, or that an autoscaler " +
-			"is removing, does not count.",
+		explanation: "Quorate drains a worker only if enough others remain: the group's size minus maxUnavailable. A node that is cordoned, " +
+			"or that an autoscaler is removing, does not count.",
 	})
 
 	DetachmentWaits = CodePaceWaits.define("DetachmentWaits", message{
@@ -373,14 +381,16 @@ var (
 		text:          "{group} stays attached, because load balancer {balancer} {why}",
 		remedy:        "if that lasts, repair the targets of the other groups, revert the change, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "if that lasts, repair the targets of the other groups, or set quorate.dev/ignore-health: {id}",
-		explanation:   "A group leaves a load balancer only once the groups that take over have as many healthy targets as it is owed.",
+		explanation: "The change detaches this group from a load balancer. Quorate first waits until the other groups have enough healthy " +
+			"targets there to take over its traffic.",
 	})
 
 	WorkloadOnTrial = CodePaceWaits.define("WorkloadOnTrial", message{
 		actor: Service,
 		text:  "{workload} must run for 5 minutes on the new nodes before more old nodes are drained",
-		explanation: "If the manifests set neither maxSurge nor maxUnavailable, at most a quarter of a group, or two nodes, are drained " +
-			"in the first five minutes of a workload on the new nodes.",
+		explanation: "A workload can fail some minutes after it starts, so a rollout begins slowly. In the workload's first five minutes on " +
+			"the new nodes, Quorate drains at most a quarter of the group, or two nodes. This applies only if the manifests set neither " +
+			"maxSurge nor maxUnavailable.",
 	})
 
 	TargetsNeeded = CodePaceWaits.define("TargetsNeeded", message{
@@ -388,21 +398,23 @@ var (
 		text:          "instance {instance} stays in service, because load balancer {balancer} {why}",
 		remedy:        "if that lasts, repair the other targets, revert the change, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "if that lasts, repair the other targets, or set quorate.dev/ignore-health: {id}",
-		explanation: "A healthy target leaves only if its load balancer keeps as many as it has had during the change, less maxUnavailable. " +
-			"If only the nodes with certain pods are healthy, as with externalTrafficPolicy: Local, they leave one at a time.",
+		explanation: "Draining this instance would leave the load balancer with too few healthy targets. It must keep as many as it has had " +
+			"during the change, minus maxUnavailable. If only the nodes with certain pods are healthy targets, as with externalTrafficPolicy: " +
+			"Local, those nodes are drained one at a time.",
 	})
 
 	LargerZoneFirst = CodePaceWaits.define("LargerZoneFirst", message{
-		actor:       Service,
-		text:        "instance {instance} is drained; to keep the zones balanced, an old instance in a larger zone is terminated first",
-		explanation: "Auto Scaling launches and terminates instances of its own accord once a zone has two more than another.",
+		actor: Service,
+		text:  "instance {instance} is drained; to keep the zones balanced, an old instance in a larger zone is terminated first",
+		explanation: "Terminating this instance now would leave its zone with two instances fewer than another. Auto Scaling would then " +
+			"rebalance the zones, and terminate an instance without draining it.",
 	})
 
 	ZonesUnbalanced = CodePaceWaits.define("ZonesUnbalanced", message{
 		actor: Service,
 		text:  "instance {instance} stays until {other} has scale-in protection, because Auto Scaling would terminate that one to balance the zones",
-		explanation: "Auto Scaling does not drain the instance that it terminates. Quorate protects the instances of a group while it " +
-			"has more than its size.",
+		explanation: "During a rollout, Quorate protects a group's instances from scale-in, because Auto Scaling does not drain what it " +
+			"terminates. One instance is not protected yet, so the next termination waits.",
 	})
 
 	PaceWaits = CodePaceWaits.define("PaceWaits", message{
@@ -418,9 +430,10 @@ var (
 	})
 
 	WorkersStayFirst = CodePaceWaits.define("WorkersStayFirst", message{
-		actor:       AWS,
-		text:        "no node is removed until the remaining worker groups are ready: {why}",
-		explanation: "Nodes are removed only when the remaining groups have their minimum of Ready nodes.",
+		actor: AWS,
+		text:  "no node is removed until the remaining worker groups are ready: {why}",
+		explanation: "The change scales a group down or deletes it, and its pods need somewhere to go. Quorate waits until each remaining " +
+			"worker group has its minimum of Ready nodes.",
 	})
 )
 
@@ -431,8 +444,9 @@ var (
 	AwaitsAPIServers = CodeAwaitsAPIServers.define("AwaitsAPIServers", message{
 		actor: Service,
 		text:  "its change waits until {server} has {what}; if it cannot wait, commit it without {what}",
-		explanation: "No worker may be newer than an API server, so this holds for a fix too. If the upgrade has begun, and waits for a " +
-			"workload that the fix would repair, list that workload in quorate.dev/ignore-health.",
+		explanation: "A worker must not be newer than an API server, so this group's change waits until the control plane is upgraded. Any " +
+			"fix for the group waits with it. If the control plane's upgrade in turn waits for a workload that needs the fix, list that " +
+			"workload in quorate.dev/ignore-health.",
 	})
 
 	UpgradeSteps = CodeAwaitsAPIServers.define("UpgradeSteps", message{
@@ -474,9 +488,9 @@ var (
 	InstanceDeregistering = CodeInstanceDraining.define("InstanceDeregistering", message{
 		actor: Service,
 		text:  "instance {instance} is drained, and is not terminated yet: {why}",
-		explanation: "A drained node keeps running until the load balancers of Services have let it go, and its volumes are detached. Quorate " +
-			"waits up to two minutes for their controller, up to quorate.dev/ready-within for their connections, and up to three minutes " +
-			"for the volumes. The node's successor launches meanwhile.",
+		explanation: "A drained node keeps running until the load balancers of Services have deregistered it, and its volumes are detached. " +
+			"Quorate waits up to two minutes for the deregistration to begin, and up to quorate.dev/ready-within for open connections to end. " +
+			"It waits up to three minutes for the volumes. The node's replacement launches meanwhile.",
 	})
 
 	DrainEnding = CodeInstanceDraining.define("DrainEnding", message{
@@ -498,21 +512,24 @@ var (
 	CodeInstanceReplaced = defineCode("InstanceReplaced", "An instance is being replaced. If it leads etcd, leadership moves first.")
 
 	InstanceReplaced = CodeInstanceReplaced.define("InstanceReplaced", message{
-		actor:       AWS,
-		text:        "instance {instance} in {zone} is being replaced",
-		explanation: "Its Auto Scaling group launches a replacement from the current launch template, or has done so for a surge.",
+		actor: AWS,
+		text:  "instance {instance} in {zone} is being replaced",
+		explanation: "Its Auto Scaling group launches a replacement from the current launch template. With maxSurge, the replacement may " +
+			"already be running.",
 	})
 
 	SurgeLaunching = CodeInstanceReplaced.define("SurgeLaunching", message{
-		actor:       AWS,
-		text:        "{group} is launching {instances}, while the old ones still serve",
-		explanation: "A group gets its surge (maxSurge) through a higher desired capacity. It returns to its sizes as its last old instances go.",
+		actor: AWS,
+		text:  "{group} is launching {instances}, while the old ones still serve",
+		explanation: "To launch new nodes before old ones are drained (maxSurge), Quorate raises the group's desired capacity. The group " +
+			"returns to its usual size as its last old instances are terminated.",
 	})
 
 	InstanceLeft = CodeInstanceReplaced.define("InstanceLeft", message{
-		actor:       AWS,
-		text:        "instance {instance} is not replaced now: it is already being terminated, or its group has a second instance",
-		explanation: "The group's instances changed since they were last read. The next reconcile reads them again.",
+		actor: AWS,
+		text:  "instance {instance} is not replaced now: it is already being terminated, or its group has a second instance",
+		explanation: "Quorate was about to replace this instance, but the group's instances have changed since it made the plan. It reads " +
+			"them again, and then decides anew.",
 	})
 
 	HandOverFailed = CodeInstanceReplaced.define("HandOverFailed", message{
@@ -601,15 +618,17 @@ var (
 	})
 
 	GivenBack = CodeControlPlaneRecovers.define("GivenBack", message{
-		actor:       Service,
-		text:        "instance {instance} in {zone} stays in service for now: {why}",
-		explanation: "Its replacement is postponed, because etcd or API clients currently depend on this node.",
+		actor: Service,
+		text:  "instance {instance} in {zone} stays in service for now: {why}",
+		explanation: "Quorate was about to replace this control-plane node, but etcd or the API's clients cannot do without it now. The " +
+			"replacement is postponed.",
 	})
 
 	NodeNotGivenBack = CodeControlPlaneRecovers.define("NodeNotGivenBack", message{
-		actor:       AWS,
-		text:        "a node or group that was taken out of service has not been returned to it yet",
-		explanation: "The node was taken out of service to be replaced, but is needed again. Quorate is returning it to service.",
+		actor: AWS,
+		text:  "a node or group that was taken out of service has not been returned to it yet",
+		explanation: "Quorate took a node out of service to replace it, and now needs it again. Putting it back has failed so far, and " +
+			"Quorate retries.",
 	})
 
 	VolumeNotAttached = CodeControlPlaneRecovers.define("VolumeNotAttached", message{
@@ -638,9 +657,10 @@ var (
 	})
 
 	VolumeKept = CodeControlPlaneRecovers.define("VolumeKept", message{
-		actor:       AWS,
-		text:        "the volume is not detached after all, because its instance is {state} now",
-		explanation: "The instance changed state after Quorate decided to detach the volume.",
+		actor: AWS,
+		text:  "the volume is not detached after all, because its instance is {state} now",
+		explanation: "Quorate was about to detach an etcd volume from an instance that was not running, to free it for a new node. That " +
+			"instance has changed state since, so Quorate leaves the volume attached.",
 	})
 
 	PredecessorHasVolumes = CodeControlPlaneRecovers.define("PredecessorHasVolumes", message{

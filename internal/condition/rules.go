@@ -18,16 +18,17 @@ var (
 		actor:  Operator,
 		text:   "the approvals are unknown, because quorate.yaml on {branch} is invalid; {do}",
 		remedy: "have an administrator merge the fix",
-		explanation: "A pull request is judged by the rules of its base branch. The pull request that corrects them must bypass the " +
-			"branch protection.",
+		explanation: "Quorate reads the required approvals from quorate.yaml on the base branch. While that file is invalid, no pull " +
+			"request passes the approvals check, not even one that corrects it. So an administrator must bypass the branch protection to " +
+			"merge the fix.",
 	})
 
 	EarlierUnmanaged = CodeRulesBroken.define("EarlierUnmanaged", message{
 		actor:  Operator,
 		text:   "{order}{cluster} is outside --path; {do}",
-		remedy: "widen --path, or edit after in quorate.yaml",
-		explanation: "A service observes only the clusters under its --path, so it cannot tell whether the earlier environment is " +
-			"healthy with the change.",
+		remedy: "widen --path, or edit the field after in quorate.yaml",
+		explanation: "In quorate.yaml, the field after makes this cluster wait for another environment. But a cluster of that environment " +
+			"is outside the folder that this service manages (--path). The service cannot see whether it is healthy with the change.",
 	})
 )
 
@@ -92,27 +93,32 @@ var (
 		text:        "no node of {earlier} has run the new {setting}; {do}",
 		remedy:      "have {group} of {cluster} launch one: {how}",
 		shortRemedy: "launch one in {group} there",
-		explanation: "The groups with that edit in the earlier environment are empty, keep their old nodes, or launch other instance types.",
+		explanation: "This cluster gets a change only after an earlier environment, such as staging, has tested it. No node there has the " +
+			"change yet: the edited groups are empty, keep their old nodes, or launch other instance types.",
 	})
 
 	OtherUnobserved = CodeWaitingForOtherClusters.define("OtherUnobserved", message{
-		actor:       Service,
-		text:        "{cluster} must be reconciled once first, because it may be changing or unhealthy",
-		explanation: "A change does not begin on an old or missing record of another cluster's health. That cluster is reconciled next.",
+		actor: Service,
+		text:  "{cluster} must be reconciled once first, because it may be changing or unhealthy",
+		explanation: "quorate.yaml makes this change depend on the named cluster, and Quorate has no recent record of that cluster's " +
+			"health. It checks that cluster next, and then decides whether this change can begin.",
 	})
 
 	OtherPaused = CodeWaitingForOtherClusters.define("OtherPaused", message{
-		actor:       Operator,
-		text:        "{order}{cluster} is paused",
-		remedy:      "resume {cluster}",
-		explanation: "The other cluster must finish its change first, and a pause does not end by itself.",
+		actor:  Operator,
+		text:   "{order}{cluster} is paused",
+		remedy: "resume {cluster}",
+		explanation: "quorate.yaml makes this cluster wait until the named cluster has finished its change. That cannot happen until " +
+			"someone resumes it.",
 	})
 
 	ClusterInterrupted = CodeWaitingForOtherClusters.define("ClusterInterrupted", message{
-		actor:       Service,
-		text:        "quorate.yaml allows {most} at a time, and the change of {cluster} is interrupted: {why}",
-		remedy:      "let that change finish, or raise the limit",
-		explanation: "A change that is frozen or outside its window halfway still counts against atOnce and quorumAtOnce.",
+		actor:  Service,
+		text:   "quorate.yaml allows {most} at a time, and the change of {cluster} is interrupted: {why}",
+		remedy: "let that change finish, or raise the limit",
+		explanation: "atOnce and quorumAtOnce in quorate.yaml limit how many clusters change at the same time. The named cluster is halfway " +
+			"through a change, and waits for a maintenance window or the end of a freeze. It still counts against the limit, so this cluster " +
+			"waits too.",
 	})
 
 	ClustersAtWork = CodeWaitingForOtherClusters.define("ClustersAtWork", message{

@@ -26,10 +26,11 @@ var (
 	CodeClusterDeleted = defineCode("ClusterDeleted", "The cluster's deletion has finished. Remove its folder.")
 
 	ClusterDeleted = CodeClusterDeleted.define("ClusterDeleted", message{
-		actor:       Author,
-		text:        "the cluster has been deleted: {left}",
-		remedy:      "remove its folder from Git; its keys and etcd backups stay in {store} until you delete them",
-		explanation: "kops refuses the name for a new cluster while the state store has the files of the old one.",
+		actor:  Author,
+		text:   "the cluster has been deleted: {left}",
+		remedy: "remove its folder from Git; its keys and etcd backups stay in {store} until you delete them",
+		explanation: "The cluster's resources in AWS are deleted, but its files in the state store are kept. kops refuses to create a new " +
+			"cluster with the same name until you delete them.",
 	})
 )
 
@@ -45,10 +46,11 @@ var (
 	})
 
 	OnlyObserved = CodeServiceNotRunning.define("OnlyObserved", message{
-		actor:       Operator,
-		text:        "it was not compared with any manifests, and no service has reported on it",
-		remedy:      "give the path of its valid manifests, or start the service",
-		explanation: "A cluster that is selected by its name and state store is only observed.",
+		actor:  Operator,
+		text:   "it was not compared with any manifests, and no service has reported on it",
+		remedy: "give the path of its valid manifests, or start the service",
+		explanation: "The command was given a cluster's name and state store, but no valid manifests. It can report the cluster's health, " +
+			"but cannot tell whether AWS matches Git.",
 	})
 
 	OnlyPlanned = CodeServiceNotRunning.define("OnlyPlanned", message{
@@ -89,31 +91,34 @@ var (
 		actor:  Operator,
 		text:   "{what} in the state store is damaged: {why}; {do}",
 		remedy: "restore an earlier version of the object, or delete it",
-		explanation: "Quorate does not take a record that it cannot decode for a missing one, and does not overwrite it. Changes that " +
-			"need the record wait. Repairs go on.",
+		explanation: "Quorate keeps its own records in the state store, and cannot decode this one. It does not overwrite the record, or " +
+			"act as if there were none. Changes that need the record wait. Failed nodes are still repaired.",
 	})
 
 	DocumentKeptAside = CodeStateUnreadable.define("DocumentKeptAside", message{
 		actor:  Operator,
 		text:   "the service's {what} was damaged, so Quorate has started an empty one; the old content is kept in {copy}; {do}",
 		remedy: "delete that copy, or first stop the service and restore the document from it",
-		explanation: "One damaged document of the service must not stop every cluster. What it held is missing, such as queued " +
-			"notifications, soak times, the approvals of open pull requests, or the key that signs the audit log.",
+		explanation: "The service could not decode one of its own records. It continues without the content, so that one damaged file does " +
+			"not stop every cluster. Depending on the file, it has lost queued notifications, the times since which clusters have run a " +
+			"change, the approvals of open pull requests, or the key that signs the audit log.",
 	})
 
 	TagDamaged = CodeStateUnreadable.define("TagDamaged", message{
 		actor:  Operator,
 		text:   "the tag {key} on {owner} is damaged: {why}; {do}",
 		remedy: "correct its value, or delete the tag",
-		explanation: "The tag records work in progress, so nothing is planned until it can be read. Repairs go on. If you delete the " +
-			"tag of a halt, a rollback point or a surge, Quorate writes it again from its record in the state store.",
+		explanation: "Quorate records the progress of a rollout in this tag, and plans nothing for the cluster until it can read it. Failed " +
+			"nodes are still repaired. If the tag records a halt, the version to roll back to, or extra instances for maxSurge, you can " +
+			"delete it. Quorate then writes it again from the state store.",
 	})
 
 	AnnotationDamaged = CodeStateUnreadable.define("AnnotationDamaged", message{
-		actor:       Operator,
-		text:        "the annotation {key} on node {node} is damaged, and should be a time; {do}",
-		remedy:      "run kubectl annotate --overwrite node {node} {key}=$(date -u +%FT%TZ)",
-		explanation: "The annotation records a drain. While the node is Ready, Quorate neither drains it nor returns it to service.",
+		actor:  Operator,
+		text:   "the annotation {key} on node {node} is damaged, and should be a time; {do}",
+		remedy: "run kubectl annotate --overwrite node {node} {key}=$(date -u +%FT%TZ)",
+		explanation: "Quorate records the time of a drain in this annotation, and cannot read it. While the node is Ready, Quorate neither " +
+			"drains it nor returns it to service.",
 	})
 
 	LeaseUnreadable = CodeStateUnreadable.define("LeaseUnreadable", message{
@@ -201,7 +206,7 @@ var (
 	BehindStep = CodeLeftToNext.define("BehindStep", message{
 		actor:       Service,
 		text:        "this change waits until {step} has been changed",
-		explanation: "This step depends on another. quorate plan shows the order.",
+		explanation: "This change depends on another resource of the plan, which must be changed first. quorate plan shows the order.",
 	})
 
 	AnswerLost = CodeLeftToNext.define("AnswerLost", message{
@@ -213,8 +218,8 @@ var (
 	VerdictExpired = CodeLeftToNext.define("VerdictExpired", message{
 		actor: Service,
 		text:  "{operation} was not sent: its safety check has expired, and the next reconcile checks again",
-		explanation: "Quorate checks etcd quorum or worker capacity right before each AWS call that terminates an instance. More than " +
-			"five seconds went by in between.",
+		explanation: "Right before an AWS call that can take a node down, Quorate checks etcd's quorum or the workers' capacity. The result " +
+			"is valid for five seconds, and more time than that went by. Quorate checks again, and then retries.",
 	})
 
 	FirstReconcile = CodeLeftToNext.define("FirstReconcile", message{
@@ -230,9 +235,10 @@ var (
 	})
 
 	ChangesToCome = CodeLeftToNext.define("ChangesToCome", message{
-		actor:       Service,
-		text:        "{changes}; the service has not planned that yet",
-		explanation: "The service is running. Your clone is ahead of its branch or behind it, or AWS has changed since its last reconcile.",
+		actor: Service,
+		text:  "{changes}; the service has not planned that yet",
+		explanation: "The manifests that you gave to the command differ from AWS, but the running service has not planned these changes. " +
+			"Either your clone differs from the service's branch, or AWS has changed since the service last looked.",
 	})
 )
 

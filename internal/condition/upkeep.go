@@ -57,8 +57,9 @@ var (
 	CodeNotCompared = defineCode("NotCompared", "It is not known whether a version, an image or a certificate is current.")
 
 	NotCompared = CodeNotCompared.define("NotCompared", message{
-		actor:       Service,
-		text:        "{why}",
-		explanation: "What could not be read is tried again with the next reconcile.",
+		actor: Service,
+		text:  "{why}",
+		explanation: "Quorate could not read what it needs to tell whether a version, an image or a certificate is due for an upgrade. It " +
+			"tries again the next time that it checks the cluster.",
 	})
 )

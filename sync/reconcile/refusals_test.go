@@ -199,14 +199,14 @@ func listRefusalCases() []refusalCase {
 		cluster: withClassic(gossip),
 		edit:    withInternalAPI(withClassic(gossip)),
 		message: condition.ClassicImmutable,
-		remedy:  "restore api.loadBalancer.type",
+		remedy:  "undo your edit of api.loadBalancer.type",
 		deadEnd: withInternalAPI(gossip),
 	}, {
 		name:    "a Classic load balancer gets another type by its migration",
 		cluster: withClassic(single),
 		edit:    withInternalAPI(withClassic(single)),
 		message: condition.ClassicImmutable,
-		remedy:  "restore api.loadBalancer.type",
+		remedy:  "undo your edit of api.loadBalancer.type",
 		follow:  []string{withInternalAPI(single)},
 	}, {
 		name:    "a bastion becomes internal in two commits",
@@ -220,21 +220,21 @@ func listRefusalCases() []refusalCase {
 		cluster: withClassic(gossip),
 		edit:    gossip,
 		message: condition.ClassicWithoutDNS,
-		remedy:  "restore api.loadBalancer.class and topology.dns",
+		remedy:  "undo your edits of api.loadBalancer.class and topology.dns",
 		deadEnd: edited(gossip, "dns:\n      type: Public", "dns:\n      type: Private"),
 	}, {
 		name:    "a Classic load balancer needs its DNS records back",
 		cluster: withClassic(single),
 		edit:    withoutDNS(single),
 		message: condition.ClassicWithoutDNS,
-		remedy:  "restore api.loadBalancer.class and topology.dns",
+		remedy:  "undo your edits of api.loadBalancer.class and topology.dns",
 		deadEnd: withClassic(withoutDNS(single)),
 	}, {
 		name:    "the subnet of a load balancer cannot be replaced by another",
 		cluster: single,
 		edit:    edited(single, "172.20.96.0/19", "172.20.128.0/19"),
 		message: condition.SubnetImmutable,
-		remedy:  "restore its cidr in subnets",
+		remedy:  "undo your edit of its cidr in subnets",
 		follow:  []string{edited(withSubnetEntry(withBalancer(single, pinned), laterSubnet), "  - us-east-1a\n  - us-east-1b\n", "  - us-east-1a2\n  - us-east-1b\n")},
 		deadEnd: edited(single, "172.20.96.0/19", "172.20.128.0/19", "- name: us-east-1c", "- name: us-east-1c2", "- us-east-1c\n", "- us-east-1c2\n"),
 	}, {
@@ -272,7 +272,7 @@ func listRefusalCases() []refusalCase {
 		cluster: noBalancer,
 		edit:    edited(noBalancer, "- name: us-east-1a", "- name: other", "- us-east-1a\n", "- other\n"),
 		message: condition.RangeNotFreeYet,
-		remedy:  "choose a free range",
+		remedy:  "choose a free CIDR",
 		follow:  []string{edited(noBalancer, "- name: us-east-1a", "- name: other", "- us-east-1a\n", "- other\n", "172.20.32.0/19", "172.20.128.0/19")},
 		deadEnd: withControlPlaneIn(edited(noBalancer, subnetA, "", "  - us-east-1a\n  - us-east-1b\n", "  - us-east-1b\n"), "us-east-1b"),
 	}, {
@@ -280,7 +280,7 @@ func listRefusalCases() []refusalCase {
 		cluster: single,
 		edit:    edited(single, "172.20.0.0/16", "172.20.0.0/17"),
 		message: condition.VPCRangeImmutable,
-		remedy:  "restore networkCIDR",
+		remedy:  "undo your edit of networkCIDR",
 		follow:  []string{withSpec(single, "additionalNetworkCIDRs: [172.21.0.0/16]")},
 		deadEnd: withSpec(single, "additionalNetworkCIDRs: [172.20.0.0/17]"),
 	}, {
@@ -345,7 +345,7 @@ func listRefusalCases() []refusalCase {
 		cluster: single,
 		edit:    edited(single, "- name: a\n", "- name: b\n"),
 		message: condition.EtcdMemberRenamed,
-		remedy:  "restore name: a in etcdMembers",
+		remedy:  "keep name: a in etcdMembers",
 		deadEnd: withControlPlaneIn(single, "us-east-1b"),
 	}, {
 		name:        "no commit repairs the tag of an etcd volume",
@@ -405,7 +405,7 @@ func listRefusalCases() []refusalCase {
 		cluster: onSpot(single, "Master"),
 		edit:    edited(onSpot(single, "Master"), "onDemandAboveBase: 0", "onDemandAboveBase: 100"),
 		message: condition.SpotControlPlane,
-		remedy:  "restore onDemandBase and onDemandAboveBase in its mixedInstancesPolicy, or remove that policy",
+		remedy:  "undo your edit of onDemandBase and onDemandAboveBase in its mixedInstancesPolicy, or remove that policy",
 		follow:  []string{single},
 	}, {
 		name:    "the only control-plane node cannot follow an instance type to another zone",
