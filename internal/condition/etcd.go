@@ -97,8 +97,8 @@ var (
 		text:  "changing {what} can terminate the control-plane instance in {zone}, which is not safe yet: {why}",
 		remedy: "repair the unhealthy control-plane nodes; if they need this change to recover, make it by hand for one group at " +
 			"a time, for example: aws autoscaling resume-processes --auto-scaling-group-name NAME",
-		explanation: "Some settings of an Auto Scaling group, such as its size or suspended processes, can make AWS terminate an " +
-			"instance. Quorate changes them in one zone at a time, and only while all other zones are healthy.",
+		explanation: "Some settings of an Auto Scaling group, such as its size or its suspended processes, can make AWS terminate an " +
+			"instance. For the control plane, Quorate changes them in one zone at a time, and only while all other zones are healthy.",
 	})
 
 	EtcdGrowthGated = CodeChangeGated.define("EtcdGrowthGated", message{
@@ -106,7 +106,8 @@ var (
 		text:  "etcd members are added only while all control-plane nodes are healthy: {why}",
 		remedy: "repair the unhealthy control-plane nodes; if that takes a commit, revert the new members until the nodes have " +
 			"recovered",
-		explanation: "Adding a member raises the size of the quorum before the new member can vote.",
+		explanation: "The change adds control-plane nodes, and waits until the existing ones are healthy. A new etcd member raises the " +
+			"number of votes that quorum needs before it can vote itself.",
 	})
 
 	SnapshotImpossible = CodeChangeGated.define("SnapshotImpossible", message{
@@ -198,9 +199,10 @@ var (
 	})
 
 	SeveralZonesAsked = CodeZoneInProgress.define("SeveralZonesAsked", message{
-		actor:       Service,
-		text:        "{members} of etcd {etcd} are in different zones, and only one zone at a time may be down",
-		explanation: "Quorate never takes two control-plane zones down at once, even if etcd would keep quorum.",
+		actor: Service,
+		text:  "{members} of etcd {etcd} are in different zones, and only one zone at a time may be down",
+		explanation: "The next step would take down etcd members in more than one zone, so it is not allowed. Quorate never takes two " +
+			"control-plane zones down at once, even if etcd would keep quorum.",
 	})
 
 	ZoneNotRecovered = CodeZoneInProgress.define("ZoneNotRecovered", message{
@@ -239,7 +241,7 @@ var (
 		text: "{without}only {healthy} of {voters} members of etcd {etcd} {are} healthy, and quorum takes {majority}; {down} " +
 			"must recover first",
 		remedy:      "if that lasts, read /var/log/etcd.log on their nodes",
-		explanation: "etcd would lose quorum if another member went down.",
+		explanation: "Quorate waits before it replaces a control-plane node, because etcd would lose quorum if another member went down.",
 	})
 
 	EtcdMemberUnhealthy = CodeEtcdNotReady.define("EtcdMemberUnhealthy", message{

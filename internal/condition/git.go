@@ -108,10 +108,11 @@ var (
 	})
 
 	SignaturesUnchecked = CodeCommitUnsigned.define("SignaturesUnchecked", message{
-		actor:       Operator,
-		text:        "commit {commit}: {why}",
-		remedy:      "correct --trusted-keys-file",
-		explanation: "The trusted keys cannot be read, so no new commit is applied.",
+		actor:  Operator,
+		text:   "commit {commit}: {why}",
+		remedy: "correct --trusted-keys-file",
+		explanation: "The service cannot read its file of trusted keys, so it cannot check this commit's signature. It applies no new " +
+			"commit until it can.",
 	})
 )
 
@@ -149,8 +150,8 @@ var (
 		actor:  Operator,
 		text:   "an irreversible step waits until Git shows that {commit} is still the latest commit: {why}",
 		remedy: "restore access to the Git host",
-		explanation: "The Git host is unreachable, so Quorate cannot rule out that a newer commit reverts the change. A step that has " +
-			"already started is finished, and failed nodes are still replaced.",
+		explanation: "Before a step that cannot be undone, Quorate checks that no newer commit reverts the change. It cannot do that while " +
+			"the Git host is unreachable. A step that has already started is finished, and failed nodes are still replaced.",
 	})
 )
 
@@ -192,9 +193,10 @@ var (
 	})
 
 	CommitOvertaken = CodeCommitSuperseded.define("CommitOvertaken", message{
-		actor:       Service,
-		text:        "{holder} was applying commit {newer}, which is newer than {commit}; the next poll of the repository fetches it",
-		explanation: "Quorate never applies an older commit over a newer one.",
+		actor: Service,
+		text:  "{holder} was applying commit {newer}, which is newer than {commit}; the next poll of the repository fetches it",
+		explanation: "Another Quorate process has worked on a newer commit than this one has fetched. Quorate never applies an older commit " +
+			"over a newer one, so it waits until it has that commit too.",
 	})
 
 	NeverPlanned = CodeCommitSuperseded.define("NeverPlanned", message{

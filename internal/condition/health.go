@@ -275,10 +275,11 @@ var (
 	})
 
 	RestoreNeedsEtcd = CodeHealthNoAccess.define("RestoreNeedsEtcd", message{
-		actor:       Operator,
-		text:        "a restore needs a client certificate for etcd; {do}",
-		remedy:      "run Quorate with --keys-from-state",
-		explanation: "Quorate connects to etcd to confirm the restore, and to remove the entries of old API servers.",
+		actor:  Operator,
+		text:   "a restore needs a client certificate for etcd; {do}",
+		remedy: "run Quorate with --keys-from-state",
+		explanation: "During a restore, Quorate connects to etcd to check the result, and to remove the addresses of the old API servers. " +
+			"It signs its client certificate with the etcd CA key in the state store.",
 	})
 )
 

@@ -90,8 +90,8 @@ var (
 		text:   "with a different backup store, etcd-manager would initialize etcd {etcd} as a new, empty cluster; {do}",
 		remedy: "set backups.backupStore: {old} for {etcd} in etcdClusters",
 		goal:   "to have the backups elsewhere too, let S3 replicate that folder",
-		explanation: "etcd-manager recognizes an existing etcd cluster by a file in the backup store. Without that file, the cluster's " +
-			"data would be lost.",
+		explanation: "The change edits backups.backupStore of a running etcd cluster. etcd-manager recognizes an existing cluster by a file " +
+			"in the backup store. The new store lacks that file, so the cluster's data would be lost.",
 	})
 
 	EtcdClusterAdded = CodeChangeForbidden.define("EtcdClusterAdded", message{
@@ -166,11 +166,12 @@ var (
 	})
 
 	MemberNotReplaceable = CodeChangeForbidden.define("MemberNotReplaceable", message{
-		actor:       Author,
-		text:        "{volume} cannot be replaced, because etcd has fewer than three members; {do}",
-		remedy:      "remove it from quorate.dev/replace-volume; if its data is damaged, restore a backup (https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md)",
-		goal:        "to replace it, first grow the control plane to three nodes",
-		explanation: "A member with a new volume copies its data from the other members, which must keep quorum without it.",
+		actor:  Author,
+		text:   "{volume} cannot be replaced, because etcd has fewer than three members; {do}",
+		remedy: "remove it from quorate.dev/replace-volume; if its data is damaged, restore a backup (https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md)",
+		goal:   "to replace it, first grow the control plane to three nodes",
+		explanation: "quorate.dev/replace-volume asks to give an etcd member an empty volume. The member would have to copy its data from " +
+			"the others, and they must keep quorum without it. That needs at least three members.",
 	})
 
 	MembersMoveTogether = CodeChangeForbidden.define("MembersMoveTogether", message{
@@ -188,7 +189,8 @@ var (
 		remedy: "set serviceAccountIssuerDiscovery.enableAWSOIDCProvider: true",
 		goal: "to do without the provider, also remove serviceAccountExternalPermissions and " +
 			"useServiceAccountExternalPermissions from iam",
-		explanation: "Pods that use these roles would get no AWS credentials.",
+		explanation: "The change removes the cluster's OIDC provider from IAM. It is refused, because pods that use IAM roles for service " +
+			"accounts would get no AWS credentials.",
 	})
 
 	PodRangeMoved = CodeChangeForbidden.define("PodRangeMoved", message{
@@ -241,8 +243,8 @@ var (
 		remedy: "undo your edit of its {field} in subnets",
 		goal: "to use another zone or CIDR, add a subnet with a new name and a free CIDR, move the groups there, and keep the old one if a " +
 			"load balancer is in it",
-		explanation: "The zone and the ranges of a subnet are fixed when it is created. You can add a subnet with a new name, and " +
-			"move workers to it. The old one must stay if a load balancer of the cluster is in it.",
+		explanation: "The change edits the zone or a CIDR of an existing subnet, which are fixed when it is created. You can add a subnet " +
+			"with a new name, and move workers to it. The old subnet must stay if a load balancer of the cluster is in it.",
 	})
 
 	VolumeImmutable = CodeChangeForbidden.define("VolumeImmutable", message{
@@ -262,8 +264,9 @@ var (
 		remedy: "set volumeSize in etcdMembers to at least the volume's current size",
 		goal: "to get a smaller one, have three or more members, and list a volume that was enlarged outside Git in " +
 			"quorate.dev/replace-volume",
-		explanation: "EBS volumes can only grow. With three or more etcd members, Quorate replaces the volume instead. If the volume " +
-			"was enlarged outside Git, you must also list its ID in quorate.dev/replace-volume.",
+		explanation: "volumeSize in the manifest is smaller than the etcd volume in AWS, and EBS volumes can only grow. If etcd has three " +
+			"or more members, Quorate can replace the volume with a smaller one. If someone enlarged the volume in AWS, that also needs its " +
+			"ID in quorate.dev/replace-volume.",
 	})
 
 	VolumeTooSmall = CodeChangeForbidden.define("VolumeTooSmall", message{
@@ -361,18 +364,19 @@ var (
 	})
 
 	StoppedCannotChange = CodeChangeNeedsSteps.define("StoppedCannotChange", message{
-		actor:       Author,
-		text:        "the versions of Kubernetes and etcd, and the members of etcd, change only while the cluster runs; {do}",
-		remedy:      "make this change before the stop or after the start",
-		explanation: "These changes are made one control-plane node at a time, and need the other nodes to be healthy.",
+		actor:  Author,
+		text:   "the versions of Kubernetes and etcd, and the members of etcd, change only while the cluster runs; {do}",
+		remedy: "make this change before the stop or after the start",
+		explanation: "The manifests scale the cluster to zero, and also change a version or the members of etcd. Quorate makes such a " +
+			"change one control-plane node at a time, and needs the other nodes to be healthy.",
 	})
 
 	KarpenterStillNeeded = CodeChangeNeedsSteps.define("KarpenterStillNeeded", message{
 		actor:  Author,
 		text:   "Karpenter is switched off, but its deleted group {group} still has nodes; {do}",
 		remedy: "keep Karpenter on until they are gone",
-		explanation: "Without Karpenter's addon, nothing would drain or terminate them. Quorate drains a deleted group; a NodePool that " +
-			"you wrote yourself is yours to delete.",
+		explanation: "The change removes Karpenter's addon while Karpenter still has nodes, so nothing would drain or terminate them. " +
+			"Remove the groups first, and Quorate drains their nodes. If you have written a NodePool yourself, delete it yourself.",
 	})
 
 	ReplacedWhileInUse = CodeChangeNeedsSteps.define("ReplacedWhileInUse", message{
@@ -466,10 +470,11 @@ var (
 	})
 
 	CommitDropped = CodeRiskUnconfirmed.define("CommitDropped", message{
-		actor:       Author,
-		text:        "the branch has lost commit {commit}, and the plan deletes {what}; {do}",
-		remedy:      "push that commit again, or set quorate.dev/confirm: {confirm}",
-		explanation: "A force push from an old clone drops what colleagues have merged since, and would delete what they have added.",
+		actor:  Author,
+		text:   "the branch has lost commit {commit}, and the plan deletes {what}; {do}",
+		remedy: "push that commit again, or set quorate.dev/confirm: {confirm}",
+		explanation: "A force push has removed a commit that Quorate had applied. If the push came from an old clone, the plan would delete " +
+			"what colleagues have added since. So it waits for your confirmation.",
 	})
 
 	HistoryUnrelated = CodeRiskUnconfirmed.define("HistoryUnrelated", message{
@@ -506,7 +511,7 @@ var (
 		text:   "AWS cannot {change}; {do}",
 		remedy: "remove the cluster's tags from it, and Quorate creates a correct one",
 		explanation: "A resource has the cluster's tags, but was created by hand or by another tool. It differs from what kops would " +
-			"create, in a setting that is fixed at creation.",
+			"create, in a setting that AWS cannot change later. Once it has lost the tags, Quorate leaves it alone.",
 	})
 
 	GatewayElsewhere = CodeResourceConflict.define("GatewayElsewhere", message{
@@ -528,8 +533,9 @@ var (
 		actor: Author,
 		text: "AWS cannot add security groups to a network load balancer created without any (kops before 1.29), or remove the " +
 			"last one: {do}",
-		remedy:      "run kops update cluster (1.29 or newer) once to create a new load balancer, which Quorate then adopts",
-		explanation: "This is a restriction of AWS network load balancers.",
+		remedy: "run kops update cluster (1.29 or newer) once to create a new load balancer, which Quorate then adopts",
+		explanation: "The manifests need security groups on this load balancer that AWS cannot set on it as it is. The load balancer has to " +
+			"be replaced, and Quorate leaves that to kops.",
 	})
 
 	RecordTaken = CodeResourceConflict.define("RecordTaken", message{
@@ -700,9 +706,10 @@ var (
 	})
 
 	NoLongerWanted = CodeChangeExplained.define("NoLongerWanted", message{
-		actor:       Service,
-		text:        "it belongs to the cluster, and is no longer in the manifest",
-		explanation: "A resource with the cluster's ownership tag is deleted when the manifest no longer needs it.",
+		actor: Service,
+		text:  "it belongs to the cluster, and is no longer in the manifest",
+		explanation: "The plan deletes this resource. It has the tag that marks it as owned by the cluster, and the manifests no longer " +
+			"need it.",
 	})
 
 	PermissionRemoved = CodeChangeExplained.define("PermissionRemoved", message{
@@ -739,15 +746,17 @@ var (
 	})
 
 	UnmanagedDeletedWithParent = CodeChangeExplained.define("UnmanagedDeletedWithParent", message{
-		actor:       Service,
-		text:        "someone else added it, but it cannot exist without {resource}, which is deleted",
-		explanation: "AWS deletes a rule or a listener together with its security group or load balancer.",
+		actor: Service,
+		text:  "someone else added it, but it cannot exist without {resource}, which is deleted",
+		explanation: "The plan deletes a security group or a load balancer to which someone else has added this rule or listener. AWS " +
+			"deletes the two together.",
 	})
 
 	UnmanagedRemovalRequested = CodeChangeExplained.define("UnmanagedRemovalRequested", message{
-		actor:       Service,
-		text:        "someone else added it, and quorate.dev/remove-unmanaged lists it",
-		explanation: "Without that annotation it would be kept.",
+		actor: Service,
+		text:  "someone else added it, and quorate.dev/remove-unmanaged lists it",
+		explanation: "The plan deletes this resource, which the manifests never described. Quorate keeps such a resource unless that " +
+			"annotation lists it.",
 	})
 
 	RulesOverridden = CodeChangeExplained.define("RulesOverridden", message{

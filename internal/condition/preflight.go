@@ -70,10 +70,11 @@ var (
 	})
 
 	SharedResourceDiffers = CodeReferenceInvalid.define("SharedResourceDiffers", message{
-		actor:       Author,
-		text:        "the manifest references it by ID, so Quorate does not change it, but its settings in AWS differ; {do}",
-		remedy:      "correct the manifest",
-		explanation: "A resource that is referenced by ID is shared, and managed outside Quorate.",
+		actor:  Author,
+		text:   "the manifest references it by ID, so Quorate does not change it, but its settings in AWS differ; {do}",
+		remedy: "correct the manifest",
+		explanation: "The manifest uses an existing AWS resource by its ID, and describes it with other settings than it has. Such a " +
+			"resource is managed outside Quorate, so the manifest must match it.",
 	})
 
 	HostedZoneAmbiguous = CodeReferenceInvalid.define("HostedZoneAmbiguous", message{
@@ -214,10 +215,11 @@ var (
 	})
 
 	LimitExceeded = CodeQuotaExceeded.define("LimitExceeded", message{
-		actor:       Author,
-		text:        "it would have {count} {what}, and AWS allows {limit}; {do}",
-		remedy:      "{how}",
-		explanation: "AWS would reject the request for this resource, after the plan has changed others.",
+		actor:  Author,
+		text:   "it would have {count} {what}, and AWS allows {limit}; {do}",
+		remedy: "{how}",
+		explanation: "The plan would take this resource over a limit of AWS. AWS would reject the request partway through the plan, so none " +
+			"of the plan is applied.",
 	})
 )
 

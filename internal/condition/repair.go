@@ -104,11 +104,12 @@ var (
 		"Another instance has an etcd volume that a new node needs. Terminate that instance, or detach the volume.")
 
 	VolumeInUse = CodeVolumeInUse.define("VolumeInUse", message{
-		actor:       Operator,
-		text:        "{attachment} and may write to it: {do}",
-		remedy:      "terminate that instance, or detach the volume by hand",
-		safeRemedy:  "repair the other control-plane nodes first",
-		explanation: "Quorate detaches an etcd volume only from an instance that is known not to be running.",
+		actor:      Operator,
+		text:       "{attachment} and may write to it: {do}",
+		remedy:     "terminate that instance, or detach the volume by hand",
+		safeRemedy: "repair the other control-plane nodes first",
+		explanation: "A new control-plane node needs this etcd volume, but it is still attached to another instance. Quorate detaches a " +
+			"volume only if it knows that the instance is not running.",
 	})
 )
 
@@ -137,8 +138,8 @@ var (
 	BootFilesRestored = CodeNodeUnhealthy.define("BootFilesRestored", message{
 		actor: Service,
 		text:  "restoring the boot files of {group}, which did not match its launch template version",
-		explanation: "A rollout was interrupted and left the wrong nodeup configuration in the state store. The group's next instance " +
-			"could not have booted.",
+		explanation: "At boot, a node reads its nodeup configuration from the state store, and that must match its launch template. An " +
+			"interrupted rollout left the wrong configuration there, so the group's next instance could not have booted.",
 	})
 )
 

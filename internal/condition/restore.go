@@ -135,8 +135,8 @@ var (
 		actor:  Operator,
 		text:   "another restore is queued in the backup store: {url}; {do}",
 		remedy: "delete that object",
-		explanation: "etcd-manager-ctl has left a command that etcd-manager has not executed yet. It would run before or after this " +
-			"restore.",
+		explanation: "Someone has requested a restore with etcd-manager-ctl, and etcd-manager has not run it yet. It would overwrite or be " +
+			"overwritten by this restore, so Quorate does not begin.",
 	})
 
 	RestoreCannotLaunch = CodeRestoreImpossible.define("RestoreCannotLaunch", message{
@@ -254,15 +254,15 @@ var (
 	RestoreWaits = CodeRestoreProgress.define("RestoreWaits", message{
 		actor: Service,
 		text:  "a restore of etcd from backup {backup} is confirmed, and begins as soon as nothing holds it back",
-		explanation: "Something else, such as a pause, keeps the restore from starting. Its confirmation expires after four hours. To " +
-			"cancel the restore, remove quorate.dev/restore.",
+		explanation: "The restore is queued, and has stopped nothing yet. A pause, for example, keeps it from starting. Its confirmation " +
+			"expires after four hours. To cancel the restore, remove quorate.dev/restore.",
 	})
 
 	RestoreExpired = CodeRestoreProgress.define("RestoreExpired", message{
 		actor: Service,
 		text:  "the restore was cancelled before it began: {why}",
-		explanation: "No instance was terminated. The cluster was paused, etcd recovered, or too much time passed. A restore whose " +
-			"confirmation is still valid is queued again.",
+		explanation: "The restore was queued, but then the cluster was paused, etcd recovered, or too much time passed. No instance was " +
+			"terminated. If the confirmation ID is still valid, Quorate queues the restore again.",
 	})
 
 	Restored = CodeRestoreProgress.define("Restored", message{

@@ -18,8 +18,9 @@ var (
 		actor:  Operator,
 		text:   "forks are not planned, because the sandbox for kops is not enforced: {why}; {do}",
 		remedy: "review it, and push it to a branch",
-		explanation: "Without the sandbox, a manifest could make kops read the service's files. An operator can move the service to a " +
-			"host with Landlock; quorate doctor checks that.",
+		explanation: "Quorate runs kops on a pull request's manifests, inside a sandbox that needs the Linux feature Landlock. Without it, " +
+			"a manifest could make kops read the service's files. An operator can move the service to a host with Landlock, and check that " +
+			"with quorate doctor.",
 	})
 )
 
@@ -29,10 +30,11 @@ var (
 		"The host cannot confine kops, so no pull request is planned. Move the service, or accept the risk.")
 
 	SandboxMissing = CodeSandboxMissing.define("SandboxMissing", message{
-		actor:       Operator,
-		text:        "pull requests are not planned, because the sandbox for kops is not enforced: {why}; {do}",
-		remedy:      "use a host with Landlock, or set --plan-without-sandbox",
-		explanation: "Without the sandbox, any author of a pull request could make kops read the service's files.",
+		actor:  Operator,
+		text:   "pull requests are not planned, because the sandbox for kops is not enforced: {why}; {do}",
+		remedy: "use a host with Landlock, or set --plan-without-sandbox",
+		explanation: "Quorate runs kops on a pull request's manifests, inside a sandbox that needs the Linux feature Landlock. Without it, " +
+			"any author of a pull request could make kops read the service's files.",
 	})
 )
 
@@ -69,10 +71,11 @@ var (
 	})
 
 	PullRequestMalformed = CodePullRequestRefused.define("PullRequestMalformed", message{
-		actor:       Author,
-		text:        "the pull request has a tree that git fsck rejects; {do}",
-		remedy:      "make the commit again with git",
-		explanation: "Git never writes such a tree. A merge could change other files than those that Quorate sees in it.",
+		actor:  Author,
+		text:   "the pull request has a tree that git fsck rejects; {do}",
+		remedy: "make the commit again with git",
+		explanation: "A commit of the pull request has a malformed directory entry, which git itself never writes. Merging it could change " +
+			"other files than Quorate would show in the plan.",
 	})
 )
 
@@ -126,10 +129,11 @@ var (
 	})
 
 	RiskUnknown = CodeApprovalsUnknown.define("RiskUnknown", message{
-		actor:       Author,
-		text:        "the risk is unknown until quorate/plan succeeds",
-		remedy:      "see the status quorate/plan",
-		explanation: "The approvals that a pull request needs depend on the risk of its plans.",
+		actor:  Author,
+		text:   "the risk is unknown until quorate/plan succeeds",
+		remedy: "see the status quorate/plan",
+		explanation: "The approvals that a pull request needs depend on what its plan would do. The plan, whose commit status is " +
+			"quorate/plan, has not succeeded yet.",
 	})
 
 	TeamHidden = CodeApprovalsUnknown.define("TeamHidden", message{

@@ -165,10 +165,11 @@ var (
 	})
 
 	NodesKeepSetting = CodeNodesHeld.define("NodesKeepSetting", message{
-		actor:       Author,
-		text:        "{nodes}; {do}",
-		remedy:      "{remedy}",
-		explanation: "As with kops, a change of a group's subnets or mixedInstancesPolicy applies only to the nodes that it launches later.",
+		actor:  Author,
+		text:   "{nodes}; {do}",
+		remedy: "{remedy}",
+		explanation: "The group's subnets or mixedInstancesPolicy have changed, and some nodes still have the old setting. As with kops, " +
+			"such a change replaces no node, and applies only to nodes that are launched later.",
 	})
 
 	HeldNodesTooOld = CodeNodesHeld.define("HeldNodesTooOld", message{
@@ -212,10 +213,11 @@ var (
 	})
 
 	KarpenterLags = CodeNodesLeftToKarpenter.define("KarpenterLags", message{
-		actor:       Operator,
-		text:        "Karpenter has yet to replace nodes that are too old for the next Kubernetes version",
-		remedy:      "see what blocks them: kubectl describe nodeclaims",
-		explanation: "A kubelet may be at most three minor versions older than the API servers.",
+		actor:  Operator,
+		text:   "Karpenter has yet to replace nodes that are too old for the next Kubernetes version",
+		remedy: "see what blocks them: kubectl describe nodeclaims",
+		explanation: "The upgrade of the control plane waits for Karpenter's nodes, because a kubelet may be at most three minor versions " +
+			"older than the API servers.",
 	})
 
 	StopKarpenterNodes = CodeNodesLeftToKarpenter.define("StopKarpenterNodes", message{
@@ -240,7 +242,7 @@ var (
 	ChangesAtWork = CodeRollProgress.define("ChangesAtWork", message{
 		actor:       Service,
 		text:        "{changes}; {holder}",
-		explanation: "A Quorate process is applying these changes. Only one process at a time may change a cluster.",
+		explanation: "The named Quorate process is applying these changes now. Only one process at a time may change a cluster.",
 	})
 )
 
@@ -406,8 +408,8 @@ var (
 	LargerZoneFirst = CodePaceWaits.define("LargerZoneFirst", message{
 		actor: Service,
 		text:  "instance {instance} is drained; to keep the zones balanced, an old instance in a larger zone is terminated first",
-		explanation: "Terminating this instance now would leave its zone with two instances fewer than another. Auto Scaling would then " +
-			"rebalance the zones, and terminate an instance without draining it.",
+		explanation: "Terminating this instance now would leave its zone with two instances fewer than another. Auto Scaling would then try " +
+			"to balance the zones, by launching and terminating instances of its own accord.",
 	})
 
 	ZonesUnbalanced = CodePaceWaits.define("ZonesUnbalanced", message{
@@ -565,7 +567,7 @@ var (
 	InstancesCame = CodeInstanceRetired.define("InstancesCame", message{
 		actor:       Service,
 		text:        "the group has grown to {count} instances; the extra ones are drained first",
-		explanation: "An autoscaler added instances during the change.",
+		explanation: "While Quorate was scaling the group down, an autoscaler added instances. Quorate drains those too.",
 	})
 )
 
@@ -651,9 +653,10 @@ var (
 	})
 
 	VolumeDetaching = CodeControlPlaneRecovers.define("VolumeDetaching", message{
-		actor:       Service,
-		text:        "{attachment}, and AWS is detaching it",
-		explanation: "If that takes too long, Quorate force-detaches the volume.",
+		actor: Service,
+		text:  "{attachment}, and AWS is detaching it",
+		explanation: "A new control-plane node needs this etcd volume. If AWS takes too long to detach it from the old instance, Quorate " +
+			"force-detaches it.",
 	})
 
 	VolumeKept = CodeControlPlaneRecovers.define("VolumeKept", message{

@@ -38,10 +38,11 @@ var (
 		"The plan deletes more than the environment allows at once. Split the change, or raise the limit.")
 
 	DestroysTooMuch = CodeDestroysTooMuch.define("DestroysTooMuch", message{
-		actor:       Author,
-		text:        "it would delete {destroys} of {resources} resources, and {environment} allows at most {most} % at once; {do}",
-		remedy:      "split the change, or raise destroy in quorate.yaml",
-		explanation: "The destroy limit in quorate.yaml keeps a mistake in a manifest from deleting much of a cluster.",
+		actor:  Author,
+		text:   "it would delete {destroys} of {resources} resources, and {environment} allows at most {most} % at once; {do}",
+		remedy: "split the change, or raise destroy in quorate.yaml",
+		explanation: "In quorate.yaml, destroy limits the share of a cluster's resources that one plan may delete. That keeps a mistake in " +
+			"a manifest from deleting much of a cluster.",
 	})
 )
 
@@ -58,10 +59,11 @@ var (
 	})
 
 	ClustersStuck = CodeOtherClusterUnhealthy.define("ClustersStuck", message{
-		actor:       Operator,
-		text:        "quorate.yaml allows {most} at a time, and work is stuck on {busy}",
-		remedy:      "run quorate status {cluster}, and do what it says; or raise atOnce or quorumAtOnce in quorate.yaml",
-		explanation: "A change that has halted or failed still counts against atOnce and quorumAtOnce.",
+		actor:  Operator,
+		text:   "quorate.yaml allows {most} at a time, and work is stuck on {busy}",
+		remedy: "run quorate status {cluster}, and do what it says; or raise atOnce or quorumAtOnce in quorate.yaml",
+		explanation: "atOnce and quorumAtOnce in quorate.yaml limit how many clusters change at the same time. The change of the named " +
+			"cluster has halted or failed, but still counts against the limit. So this cluster waits.",
 	})
 
 	NeighbourUnhealthy = CodeOtherClusterUnhealthy.define("NeighbourUnhealthy", message{
@@ -77,9 +79,10 @@ var (
 	CodeWaitingForOtherClusters = defineCode("WaitingForOtherClusters", "Other clusters get the change first.")
 
 	EarlierLacksChange = CodeWaitingForOtherClusters.define("EarlierLacksChange", message{
-		actor:       Service,
-		text:        "{order}{cluster} does not have the change yet{why}",
-		explanation: "Changes reach environments in the order that quorate.yaml sets.",
+		actor: Service,
+		text:  "{order}{cluster} does not have the change yet{why}",
+		explanation: "quorate.yaml puts this cluster after an earlier environment, such as staging. It waits until the clusters of that " +
+			"environment have the change.",
 	})
 
 	ChangeSoaks = CodeWaitingForOtherClusters.define("ChangeSoaks", message{

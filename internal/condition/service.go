@@ -129,10 +129,11 @@ var (
 	})
 
 	DriftUnrecorded = CodeStateUnreadable.define("DriftUnrecorded", message{
-		actor:       Operator,
-		text:        "the drift record cannot be saved: {why}",
-		remedy:      "fix the reported error",
-		explanation: "Quorate records which manifests it has applied, to tell drift from a new commit.",
+		actor:  Operator,
+		text:   "the drift record cannot be saved: {why}",
+		remedy: "fix the reported error",
+		explanation: "Quorate records in the state store which manifests it has applied. It needs that record to tell a change that was " +
+			"made in AWS from a new commit.",
 	})
 )
 
@@ -198,9 +199,10 @@ var (
 	CodeLeftToNext = defineCode("LeftToNext", "A later reconcile continues the work.")
 
 	LeftToNext = CodeLeftToNext.define("LeftToNext", message{
-		actor:       Service,
-		text:        "{why}; the next reconcile continues",
-		explanation: "Quorate must read the current state from AWS before it continues.",
+		actor: Service,
+		text:  "{why}; the next reconcile continues",
+		explanation: "Quorate works in runs, called reconciles, that each begin by reading AWS. The rest of this work needs a fresh " +
+			"reading, so the next run does it.",
 	})
 
 	BehindStep = CodeLeftToNext.define("BehindStep", message{
@@ -210,9 +212,10 @@ var (
 	})
 
 	AnswerLost = CodeLeftToNext.define("AnswerLost", message{
-		actor:       Service,
-		text:        "AWS did not answer {operation}, so the next reconcile checks whether it took effect: {why}",
-		explanation: "AWS did not answer a request that is not safe to retry.",
+		actor: Service,
+		text:  "AWS did not answer {operation}, so the next reconcile checks whether it took effect: {why}",
+		explanation: "Quorate sent a request that is not safe to repeat, and got no answer. It reads AWS again to find out what happened, " +
+			"before it retries.",
 	})
 
 	VerdictExpired = CodeLeftToNext.define("VerdictExpired", message{
@@ -223,15 +226,17 @@ var (
 	})
 
 	FirstReconcile = CodeLeftToNext.define("FirstReconcile", message{
-		actor:       Service,
-		text:        "waiting for the first reconcile since the service started",
-		explanation: "Clusters are reconciled a few at a time.",
+		actor: Service,
+		text:  "waiting for the first reconcile since the service started",
+		explanation: "The service has not compared this cluster with its manifests yet. After it starts, it works through the clusters a " +
+			"few at a time.",
 	})
 
 	ChangesToVerify = CodeLeftToNext.define("ChangesToVerify", message{
-		actor:       Service,
-		text:        "changes were applied, and the next reconcile verifies them",
-		explanation: "A cluster is Synced only after a reconcile has found nothing left to change.",
+		actor: Service,
+		text:  "changes were applied, and the next reconcile verifies them",
+		explanation: "Quorate compares AWS with the manifests once more. It reports the cluster as Synced only when that finds nothing left " +
+			"to change.",
 	})
 
 	ChangesToCome = CodeLeftToNext.define("ChangesToCome", message{

@@ -45,10 +45,11 @@ var (
 	})
 
 	AuthorityRetires = CodeAuthorityExpires.define("AuthorityRetires", message{
-		actor:       Author,
-		text:        "the old CA certificate of {keysets} is still trusted, and is valid until {date}; {do}",
-		remedy:      "finish the rotation that has begun",
-		explanation: "The keyset has a newer certificate too. The old one counts until it is distrusted.",
+		actor:  Author,
+		text:   "the old CA certificate of {keysets} is still trusted, and is valid until {date}; {do}",
+		remedy: "finish the rotation that has begun",
+		explanation: "A key rotation has added a newer CA certificate, but has not distrusted the old one yet. Quorate warns of the old " +
+			"one's expiry until that last step is done.",
 	})
 )
 

@@ -57,7 +57,8 @@ func TestTheManualShowsMessagesAsTheyArePrinted(t *testing.T) {
 	}
 }
 
-// fillSample returns a message with the parameters of its example, and those of the JSON object overrides.
+// fillSample returns a message with the parameters of its example, and those of the JSON object overrides. Its key
+// "override" is no parameter, but the confirmation that skips a wait.
 func fillSample(t *testing.T, id string, example map[string]string, overrides string) condition.Condition {
 	t.Helper()
 	parameters := map[string]string{}
@@ -67,6 +68,8 @@ func fillSample(t *testing.T, id string, example map[string]string, overrides st
 			t.Fatalf("%s: %v", id, err)
 		}
 	}
+	confirmation := parameters["override"]
+	delete(parameters, "override")
 	if len(parameters) != len(example) {
 		t.Errorf("%s: %s has a parameter that the message lacks", id, overrides)
 	}
@@ -79,6 +82,7 @@ func fillSample(t *testing.T, id string, example map[string]string, overrides st
 	if sample.Code == "" {
 		t.Errorf("the catalog has no message %s", id)
 	}
+	sample.Override = confirmation
 	return sample
 }
 
