@@ -52,9 +52,10 @@ var (
 		actor:  Author,
 		text:   "{outage}, so instance {instance} in {zone} is not replaced{evidence}; {do}",
 		remedy: "as a last resort, if {instance} is broken, set quorate.dev/confirm: {confirm}",
-		explanation: "Unless it sees quorum, Quorate replaces a running control-plane instance by itself only if that has not attached " +
-			"its etcd volumes within quorate.dev/ready-within. The volumes and their data are kept. If Quorate is only cut off from the " +
-			"cluster, replacing a working node can cost quorum.",
+		explanation: "etcd has no quorum as far as Quorate can see, and this control-plane instance is still running. It may be healthy and " +
+			"only unreachable from Quorate, and replacing it could then cost quorum. So Quorate asks first. A replacement keeps the etcd " +
+			"volumes and their data. Quorate replaces an instance without asking only if it has not attached its volumes within " +
+			"quorate.dev/ready-within.",
 	})
 )
 
@@ -92,8 +93,8 @@ var (
 		text:  "instance {instance} of {group} {why}; {doubt}; {do}",
 		remedy: "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}; " +
 			"if its successor fails too, revert the last change to the group's image or instance types",
-		explanation: "Quorate terminates a worker only if it is new, two independent health checks fail, and none reports it healthy. A " +
-			"rollout that needs this worker's capacity waits.",
+		explanation: "This worker seems broken, but Quorate does not replace it by itself. It does so only if the instance is new, two " +
+			"independent health checks fail, and none reports it healthy. A rollout that needs this worker's capacity waits.",
 	})
 )
 
@@ -103,11 +104,12 @@ var (
 		"Another instance has an etcd volume that a new node needs. Terminate that instance, or detach the volume.")
 
 	VolumeInUse = CodeVolumeInUse.define("VolumeInUse", message{
-		actor:       Operator,
-		text:        "{attachment} and may write to it: {do}",
-		remedy:      "terminate that instance, or detach the volume by hand",
-		safeRemedy:  "repair the other control-plane nodes first",
-		explanation: "Quorate detaches an etcd volume only from an instance that is known not to be running.",
+		actor:      Operator,
+		text:       "{attachment} and may write to it: {do}",
+		remedy:     "terminate that instance, or detach the volume by hand",
+		safeRemedy: "repair the other control-plane nodes first",
+		explanation: "A new control-plane node needs this etcd volume, but it is still attached to another instance. Quorate detaches a " +
+			"volume only if it knows that the instance is not running.",
 	})
 )
 
@@ -136,8 +138,8 @@ var (
 	BootFilesRestored = CodeNodeUnhealthy.define("BootFilesRestored", message{
 		actor: Service,
 		text:  "restoring the boot files of {group}, which did not match its launch template version",
-		explanation: "A rollout was interrupted and left the wrong nodeup configuration in the state store. The group's next instance " +
-			"could not have booted.",
+		explanation: "At boot, a node reads its nodeup configuration from the state store, and that must match its launch template. An " +
+			"interrupted rollout left the wrong configuration there, so the group's next instance could not have booted.",
 	})
 )
 

@@ -45,10 +45,11 @@ var (
 	})
 
 	AuthorityRetires = CodeAuthorityExpires.define("AuthorityRetires", message{
-		actor:       Author,
-		text:        "the old CA certificate of {keysets} is still trusted, and is valid until {date}; {do}",
-		remedy:      "finish the rotation that has begun",
-		explanation: "The keyset has a newer certificate too. The old one counts until it is distrusted.",
+		actor:  Author,
+		text:   "the old CA certificate of {keysets} is still trusted, and is valid until {date}; {do}",
+		remedy: "finish the rotation that has begun",
+		explanation: "A key rotation has added a newer CA certificate, but has not distrusted the old one yet. Quorate warns of the old " +
+			"one's expiry until that last step is done.",
 	})
 )
 
@@ -57,8 +58,9 @@ var (
 	CodeNotCompared = defineCode("NotCompared", "It is not known whether a version, an image or a certificate is current.")
 
 	NotCompared = CodeNotCompared.define("NotCompared", message{
-		actor:       Service,
-		text:        "{why}",
-		explanation: "What could not be read is tried again with the next reconcile.",
+		actor: Service,
+		text:  "{why}",
+		explanation: "Quorate could not read what it needs to tell whether a version, an image or a certificate is due for an upgrade. It " +
+			"tries again the next time that it checks the cluster.",
 	})
 )
