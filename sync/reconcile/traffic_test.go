@@ -189,7 +189,7 @@ func TestClosingThePortOfALoadBalancerIsNoSuccess(t *testing.T) {
 		if n.isConverged() {
 			t.Fatal("the change has succeeded")
 		}
-		n.wantReported("load balancer shop-0 has fewer healthy targets than before")
+		n.wantReported("load balancer shop-0 has 0 of 3 healthy targets")
 
 		// A revert gives the load balancer no target by itself.
 		n.commitManifest(open, "revert")
