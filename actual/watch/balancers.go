@@ -28,7 +28,7 @@ type Balancer struct {
 
 	// Workloads are those whose pods decide which targets are healthy. If there are any, Best counts pods, which may share a node.
 	Workloads []string `json:"workloads,omitempty"`
-	// Otherwise it counts nodes. Serving are the groups that have had a healthy one.
+	// Otherwise it counts nodes. Serving are the groups that are attached to it, or have had a healthy one.
 	Serving []topology.Ref `json:"serving,omitempty"`
 	// FailedBefore has the group of each instance that has not been healthy since the watch began, by ID. It outlasts the instance, whose
 	// successor may fail in the same way.
@@ -266,7 +266,8 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 		}
 		groups[ref] = group
 
-		isExpected := b.IsUnread && (state != "" || len(b.Groups) > 0)
+		// A group that is attached to it may be the successor of another. A Service has all workers as targets, also those without its pods.
+		isExpected := len(b.Groups) > 0 || (b.IsUnread && state != "")
 		if (state == actual.TargetHealthy || isExpected) && !slices.Contains(b.Serving, ref) {
 			b.Serving = topology.SortRefs(append(slices.Clone(b.Serving), ref))
 		}

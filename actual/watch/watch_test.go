@@ -329,6 +329,15 @@ func TestLoadBalancersOfNodes(t *testing.T) {
 			w.Balancers[0].Groups = nil
 			w.want(15*time.Minute, condition.TargetsMissing)
 		},
+		"an attached successor must do so from the first node on": func(w *world) {
+			w.write()
+			w.Balancers[0].Groups = []topology.Ref{batch, web}
+			w.resize(batch, 2)
+			w.launch(batch, "other", "x", "y")
+			w.resize(web, 1)
+			w.terminate("a")
+			w.want(15*time.Minute, condition.TargetsMissing)
+		},
 		"Spot losses raise no alarm, although it is never complete": func(w *world) {
 			w.write()
 			w.succeed(2 * time.Minute)
