@@ -70,7 +70,7 @@ func TestKubernetesWorkersAreDrainedBeforeTermination(t *testing.T) {
 				t.Fatalf("step %s failed: %s", o.Ref, o.Reason)
 			}
 		}
-		return result.Status.Converged, result.Err
+		return result.Status.Reconcile.Finished, result.Err // the success would wait for the trial, in real time
 	})
 	stop()
 	if n := <-fewestPods; n < budget {
