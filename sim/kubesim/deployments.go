@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,9 +28,10 @@ const (
 	coreDNSKey       = "kube-system/coredns"
 	controlPlaneRole = "node-role.kubernetes.io/control-plane" // a label and a taint
 	workerRole       = "node-role.kubernetes.io/node"          // a label
-	// templateHash is the hash of every pod template. Templates never change in the simulation.
-	templateHash     = "5d8f7c9b6"
-	replicaSetSuffix = "-" + templateHash
+	// revisionKey is the annotation that numbers the revisions of a Deployment, from 1.
+	revisionKey = "deployment.kubernetes.io/revision"
+	// firstTemplateHash is the hash of every first revision. Later ones count up from it.
+	firstTemplateHash int64 = 0x5d8f7c9b6
 )
 
 // newCoreDNS returns the Deployment that every cluster has. Unlike kops's, it tolerates the control plane, so that a
@@ -69,6 +71,32 @@ func (c *Cluster) ApplyDeployment(d *appsv1.Deployment) {
 	c.reconcileDeployment(keyOf(d))
 }
 
+// ReviseDeployment makes d a new revision of its Deployment, and replaces all pods at once.
+func (c *Cluster) ReviseDeployment(d *appsv1.Deployment) {
+	c.lock()
+	defer c.unlock()
+
+	d = d.DeepCopy()
+	c.storeDeployment(d)
+	d.Annotations[revisionKey] = strconv.FormatInt(revisionOf(d)+1, 10)
+
+	for _, p := range slices.Clone(c.pods.byDeployment[keyOf(d)]) {
+		if !p.isTerminating() {
+			c.terminatePod(p)
+		}
+	}
+	c.reconcileDeployment(keyOf(d))
+}
+
+func revisionOf(d *appsv1.Deployment) int64 {
+	revision, _ := strconv.ParseInt(d.Annotations[revisionKey], 10, 64) // only this package writes it
+	return revision
+}
+
+func templateHashOf(d *appsv1.Deployment) string {
+	return strconv.FormatInt(firstTemplateHash+revisionOf(d)-1, 16)
+}
+
 // DeleteDeployment deletes a Deployment and its pods.
 func (c *Cluster) DeleteDeployment(namespace, name string) {
 	c.lock()
@@ -80,7 +108,13 @@ func (c *Cluster) DeleteDeployment(namespace, name string) {
 func (c *Cluster) storeDeployment(d *appsv1.Deployment) {
 	d.TypeMeta = metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"}
 	d.UID = types.UID("deployment-" + d.Namespace + "-" + d.Name)
-	d.CreationTimestamp = c.now()
+	d.CreationTimestamp, d.Generation = c.now(), 1
+	revision := "1"
+	if before := c.deployments[keyOf(d)]; before != nil {
+		d.CreationTimestamp, d.Generation = before.CreationTimestamp, before.Generation+1
+		revision = before.Annotations[revisionKey]
+	}
+	metav1.SetMetaDataAnnotation(&d.ObjectMeta, revisionKey, revision)
 	if d.Spec.Replicas == nil {
 		d.Spec.Replicas = new(int32(1))
 	}
@@ -162,7 +196,7 @@ func (c *Cluster) createReplica(d *appsv1.Deployment) *storedPod {
 	return c.storePod(corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: d.Namespace, GenerateName: set.Name + "-",
-			Labels:          labels.Merge(d.Spec.Template.Labels, labels.Set{appsv1.DefaultDeploymentUniqueLabelKey: templateHash}),
+			Labels:          labels.Merge(d.Spec.Template.Labels, labels.Set{appsv1.DefaultDeploymentUniqueLabelKey: templateHashOf(d)}),
 			OwnerReferences: controllerRef("apps/v1", "ReplicaSet", set.Name, set.UID),
 		},
 		Spec: d.Spec.Template.Spec,
@@ -270,7 +304,13 @@ func (c *Cluster) createDeployment(r request) (runtime.Object, *apierrors.Status
 func (c *Cluster) renderDeployment(stored *appsv1.Deployment) *appsv1.Deployment {
 	d := *stored
 	ready := int32(c.countReady(keyOf(&d)))
-	d.Status = appsv1.DeploymentStatus{Replicas: *d.Spec.Replicas, ReadyReplicas: ready, AvailableReplicas: ready}
+	d.Status = appsv1.DeploymentStatus{
+		ObservedGeneration: d.Generation,
+		Replicas:           *d.Spec.Replicas,
+		UpdatedReplicas:    *d.Spec.Replicas,
+		ReadyReplicas:      ready,
+		AvailableReplicas:  ready,
+	}
 	return &d
 }
 
@@ -319,10 +359,11 @@ func (c *Cluster) deleteDeployment(r request) (runtime.Object, *apierrors.Status
 }
 
 func replicaSetOf(d *appsv1.Deployment) appsv1.ReplicaSet {
+	suffix := "-" + templateHashOf(d)
 	return appsv1.ReplicaSet{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "ReplicaSet"},
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: d.Namespace, Name: d.Name + replicaSetSuffix, UID: d.UID + replicaSetSuffix,
+			Namespace: d.Namespace, Name: d.Name + suffix, UID: d.UID + types.UID(suffix),
 			OwnerReferences: controllerRef("apps/v1", "Deployment", d.Name, d.UID),
 		},
 		Spec:   appsv1.ReplicaSetSpec{Replicas: d.Spec.Replicas, Selector: d.Spec.Selector, Template: d.Spec.Template},
@@ -330,12 +371,13 @@ func replicaSetOf(d *appsv1.Deployment) appsv1.ReplicaSet {
 	}
 }
 
+// getReplicaSet finds only that of the present revision, as with a revisionHistoryLimit of zero.
 func (c *Cluster) getReplicaSet(r request) (runtime.Object, *apierrors.StatusError) {
-	key, found := strings.CutSuffix(r.key(), replicaSetSuffix)
-	if !found || c.deployments[key] == nil {
+	d := c.deployments[r.key()[:max(0, strings.LastIndex(r.key(), "-"))]]
+	if d == nil || r.name() != d.Name+"-"+templateHashOf(d) {
 		return nil, notFound("replicasets", r.name())
 	}
-	return new(replicaSetOf(c.renderDeployment(c.deployments[key]))), nil
+	return new(replicaSetOf(c.renderDeployment(d))), nil
 }
 
 // listStatefulSets lists none: tests of StatefulSets use the real controllers of test/framework/kubetest.

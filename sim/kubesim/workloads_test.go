@@ -134,6 +134,22 @@ func TestPodsAreRescheduledWithinTheirBudget(t *testing.T) {
 	})
 }
 
+func TestOnlyANewRevisionReplacesPods(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, Config{})
+		f.cluster.ApplyDeployment(NewDeployment("shop", "web", 1))
+		time.Sleep(podStartup)
+		f.cluster.ApplyDeployment(NewDeployment("shop", "web", 2))
+		f.expectPods("pod-template-hash=5d8f7c9b6,app=web", "a:Ready,b:ContainerCreating")
+
+		f.cluster.ReviseDeployment(NewDeployment("shop", "web", 2))
+		f.expectPods("pod-template-hash=5d8f7c9b6,app=web", "")
+		f.expectPods("pod-template-hash=5d8f7c9b7,app=web", "a:ContainerCreating,b:ContainerCreating")
+		f.send(200, "GET", "/apis/apps/v1/namespaces/shop/replicasets/web-5d8f7c9b7", "")
+		f.send(404, "GET", "/apis/apps/v1/namespaces/shop/replicasets/web-5d8f7c9b6", "")
+	})
+}
+
 func TestAddonsAreAppliedFromBootstrapChannel(t *testing.T) {
 	f := newFixture(t, Config{})
 	f.store["s3://b/c/addons/cni.yaml"] = "apiVersion: apps/v1\nkind: DaemonSet\nmetadata: {name: cni, namespace: kube-system}\n" +
