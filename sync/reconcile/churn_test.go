@@ -16,11 +16,14 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/kubesim"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 // Only make soak runs these tests. In make test-all, those of test/history check one rollout under churn.
@@ -38,6 +41,9 @@ type churn struct {
 	// readyOn has the nodes with a ready pod of each workload. lostAt is when all of those last went down without a drain.
 	readyOn map[string][]string
 	lostAt  map[string]time.Time
+	// shop is the application whose owner edits it. mendAt is zero unless its release is broken.
+	shop   *appsv1.Deployment
+	mendAt time.Time
 
 	mu gosync.Mutex
 	// brokenPods has the pod that is never ready, by workload.
@@ -97,6 +103,7 @@ func newChurn(t *testing.T, hasFailingPods bool) *churn {
 		counts:         map[string]int{},
 		lostAt:         map[string]time.Time{},
 		brokenPods:     map[string]string{},
+		shop:           kubesim.NewDeployment("default", "shop", 4),
 	}
 
 	// A pod is ready within three minutes.
@@ -110,6 +117,7 @@ func newChurn(t *testing.T, hasFailingPods bool) *churn {
 		}
 		c.sim.kubernetes.ApplyDeployment(deployment)
 	}
+	c.sim.kubernetes.ApplyDeployment(c.shop)
 	advance(3 * time.Minute)
 
 	c.sim.onKubernetesRequest = func(*http.Request) { c.breakPods() }
@@ -127,18 +135,49 @@ func (c *churn) roll(seed int, observe func()) {
 	controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
 	nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
 	c.commitManifest(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
-	c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
+	isDone := func() bool {
 		if c.last.Report.Halted() || c.hasReported("did not recover") {
 			c.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.reasons, "\n"))
+		}
+		if state, description := statustext.CommitStatus(c.last.Status, 0); state == commitstatus.Failure {
+			c.Fatalf("the commit of rollout %d has failed: %s", seed, description)
 		}
 		observe()
 		c.disturb()
 		return c.isConverged()
-	})
+	}
+	c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, isDone)
+
+	// The watch goes on after a rollout. This release stays broken for longer than a pod may take to start.
+	if seed%5 == 1 {
+		c.breakShop(20 * time.Minute)
+		c.until("the owner has mended the application", 2*time.Hour, func() bool { return isDone() && c.mendAt.IsZero() })
+	}
+}
+
+const brokenImage = "broken"
+
+func (c *churn) breakShop(lasting time.Duration) {
+	if c.mendAt.IsZero() {
+		c.counts["broken releases"]++
+		c.ship(brokenImage)
+	}
+	c.mendAt = time.Now().Add(lasting)
+}
+
+// ship gives the application a new revision.
+func (c *churn) ship(image string) {
+	c.shop.Spec.Template.Spec.Containers = []corev1.Container{{Name: "app", Image: image}}
+	c.sim.kubernetes.ReviseDeployment(c.shop)
 }
 
 // disturb is called once a simulated minute.
 func (c *churn) disturb() {
+	if !c.mendAt.IsZero() && time.Now().After(c.mendAt) {
+		c.mendAt = time.Time{}
+		c.ship(fmt.Sprint("release-", c.counts["broken releases"]))
+	}
+
 	nodes := c.workerNodes()
 	node := nodes[c.random.IntN(len(nodes))]
 	switch c.random.IntN(30) {
@@ -157,6 +196,14 @@ func (c *churn) disturb() {
 		}
 		c.counts["passing failures of a critical pod"]++
 		c.failsUntil[node] = time.Now().Add(time.Duration(1+c.random.IntN(5)) * time.Minute)
+	case 4:
+		if c.mendAt.IsZero() {
+			c.breakShop(time.Duration(2+c.random.IntN(20)) * time.Minute)
+		}
+	case 5:
+		c.counts["changes of replicas"]++
+		c.shop.Spec.Replicas = new(2 + c.random.Int32N(4))
+		c.sim.kubernetes.ApplyDeployment(c.shop)
 	}
 }
 
@@ -218,6 +265,6 @@ func (c *churn) breakPods() {
 		if pod.OwnerReferences[0].Kind == "DaemonSet" {
 			return time.Now().Before(c.failsUntil[pod.Spec.NodeName])
 		}
-		return pod.Name == broken[pod.Labels["app"]]
+		return pod.Name == broken[pod.Labels["app"]] || pod.Spec.Containers[0].Image == brokenImage
 	}})
 }

@@ -40,6 +40,10 @@ type balancer struct {
 	mostHealthy int
 	// healthyBefore is mostHealthy as it was when the latest change began. Unlike that, it outlasts the change.
 	healthyBefore int
+	// outcome counts its healthy targets or, if those follow pods, the pods on them.
+	outcome level
+	// checkTime is how long its health check can take to find that a target has failed.
+	checkTime time.Duration
 }
 
 // addBalancers adds the load balancers of a history's traits.
@@ -56,7 +60,17 @@ func (c *cluster) addBalancers(h history) {
 
 	for _, b := range c.balancers {
 		c.region.SetRegisterDelay(b.arn, registerDelay)
+		b.checkTime = c.readCheckTime(b)
 	}
+}
+
+func (c *cluster) readCheckTime(b *balancer) time.Duration {
+	found, err := c.aws.ELB.DescribeTargetGroups(c.t.Context(), &elb.DescribeTargetGroupsInput{TargetGroupArns: []string{b.arn}})
+	c.must(err)
+
+	check := found.TargetGroups[0]
+	seconds := *check.HealthCheckIntervalSeconds**check.UnhealthyThresholdCount + *check.HealthCheckTimeoutSeconds
+	return time.Duration(seconds) * time.Second
 }
 
 func (c *cluster) addIngressBalancer() {
@@ -182,16 +196,20 @@ func (c *cluster) passesHealthCheck(address netip.AddrPort) bool {
 	switch {
 	case b == nil:
 		return true
-	case i.Type == typeBadTarget, time.Now().Before(i.unhealthyUntil):
+	case i.Type == typeBadTarget, i.Type == typeLateTarget && time.Since(i.joinedAt) >= lateTime:
+		return false
+	case time.Now().Before(i.unhealthyUntil), c.denial.hasEffect():
 		return false
 	}
 	return !b.followsPods || slices.Contains(c.kube.readyPods(), i.ID)
 }
 
 // commitBadTarget does nothing without a load balancer, because the type would have no flaw.
-func commitBadTarget(c *cluster, target string) {
-	if len(c.balancers) > 0 {
-		editGroups(func(g *groupSpec) { g.Node.Type = typeBadTarget })(c, target)
+func commitBadTarget(instanceType string) func(*cluster, string) {
+	return func(c *cluster, target string) {
+		if len(c.balancers) > 0 {
+			editGroups(func(g *groupSpec) { g.Node.Type = instanceType })(c, target)
+		}
 	}
 }
 
@@ -327,7 +345,7 @@ func (c *cluster) owed(b *balancer) int {
 		// Pods that share a node make one target.
 		pods := c.kube.readyPods()
 		nodes := slices.Compact(slices.Sorted(slices.Values(pods)))
-		owed = min(owed, len(nodes)+max(0, appReplicas-len(pods)))
+		owed = min(owed, len(nodes)+max(0, c.kube.replicas-len(pods)))
 	}
 	return c.limitToWanted(b, owed)
 }
@@ -472,7 +490,7 @@ func (c *cluster) findCrowdedBalancer() *balancer {
 
 	pods := c.kube.readyPods()
 	nodes := slices.Compact(slices.Sorted(slices.Values(pods)))
-	if len(pods) < appReplicas || len(nodes) > 1 {
+	if len(pods) < c.kube.replicas || len(nodes) > 1 {
 		return nil
 	}
 	return b

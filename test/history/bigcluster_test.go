@@ -174,13 +174,15 @@ func (b *bigCluster) deployApplications() {
 			b.fewestReady[application.Name] = class.replicas
 
 			b.kube.ApplyDeployment(application)
-			if n%4 == 0 {
+			if hasBudget(n) {
 				b.kube.ApplyBudget(kubesim.NewBudget(application.Namespace, application.Name, max(1, class.replicas/4)))
 			}
 		}
 	}
 	b.stepFor(time.Minute)
 }
+
+func hasBudget(application int) bool { return application%4 == 0 }
 
 // send counts a response of the API server, and takes as long as that would.
 func (b *bigCluster) send(response runtime.Object) {

@@ -3,6 +3,7 @@ package history
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sim/kubesim"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 var (
@@ -100,6 +103,9 @@ func TestChurnHaltsNoRollout(t *testing.T) {
 
 				b.commitType(goodTypes[1])
 				b.runUntil(2*time.Hour, func() bool { return b.isRolled() || b.status.Sync == status.Blocked })
+				if b.isRolled() {
+					life.outlastBrokenRelease()
+				}
 
 				b.act(func() {
 					saveTrace(t, fmt.Sprint("churn-", seed), nil, outcome{trace: strings.Join(b.trace, "\n")})
@@ -159,6 +165,9 @@ type churner struct {
 	crashing sync.Map
 	// outdated has the pods that each deployment has yet to replace, by the index of its application.
 	outdated map[int][]corev1.Pod
+	// mendAt has the time at which the owner replaces each broken release, by the index of its application.
+	mendAt   map[int]time.Time
+	releases int
 }
 
 // startChurn begins the churn. breaks selects more pods that crash, and may be nil.
@@ -168,12 +177,13 @@ func (b *bigCluster) startChurn(seed int, breaks func(corev1.Pod, string) bool) 
 		random:     rand.New(rand.NewPCG(uint64(seed), 0)),
 		counts:     map[string]int{},
 		outdated:   map[int][]corev1.Pod{},
+		mendAt:     map[int]time.Time{},
 	}
 	b.onTick = c.advance
 
 	b.kube.SetFaults(kubesim.Faults{Crashes: func(pod corev1.Pod, instanceType string) bool {
 		until, isStray := c.crashing.Load(pod.Name)
-		return (isStray && time.Now().Before(until.(time.Time))) || (breaks != nil && breaks(pod, instanceType))
+		return (isStray && time.Now().Before(until.(time.Time))) || hasBrokenImage(pod) || (breaks != nil && breaks(pod, instanceType))
 	}})
 	return c
 }
@@ -190,6 +200,8 @@ func (c *churner) advance() {
 		{name: "deployments", every: 2 * time.Minute, play: c.beginDeployment},
 		{name: "short crashes", every: 2 * time.Minute, play: c.crashBriefly},
 		{name: "lasting crashes", every: 10 * time.Minute, play: c.crashForGood},
+		{name: "broken releases", every: 8 * time.Minute, play: func() { c.breakRelease(time.Duration(2+c.random.IntN(24)) * time.Minute) }},
+		{name: "fewer replicas", every: 8 * time.Minute, play: c.scaleDown},
 	} {
 		if c.random.Int64N(int64(kind.every)) < int64(tick) {
 			c.counts[kind.name]++
@@ -197,6 +209,66 @@ func (c *churner) advance() {
 		}
 	}
 	c.advanceDeployments()
+	c.mendReleases()
+}
+
+// pickOwned returns the index of an application that its owner may edit. That of a budget, if broken, would rightly block the drains.
+func (c *churner) pickOwned() int {
+	const sparedByOwner = 2 // TestChurnHidesNoBadTemplate needs it whole
+	for {
+		if application := c.random.IntN(len(c.applications)); !hasBudget(application) && application != sparedByOwner {
+			return application
+		}
+	}
+}
+
+func (c *churner) breakRelease(lasting time.Duration) {
+	application := c.pickOwned()
+	if _, isBroken := c.mendAt[application]; !isBroken {
+		c.mendAt[application] = time.Now().Add(lasting)
+		c.ship(application, true)
+	}
+}
+
+func (c *churner) mendReleases() {
+	for _, application := range slices.Sorted(maps.Keys(c.mendAt)) {
+		if time.Now().After(c.mendAt[application]) {
+			delete(c.mendAt, application)
+			c.ship(application, false)
+		}
+	}
+}
+
+func (c *churner) ship(application int, isBroken bool) {
+	deployment := c.applications[application]
+	c.logf("%s gets a new revision (broken %t)", deployment.Name, isBroken)
+	c.releases++
+	setRelease(deployment, c.releases, isBroken)
+	c.kube.ReviseDeployment(deployment)
+}
+
+func (c *churner) scaleDown() {
+	deployment := c.applications[c.pickOwned()]
+	deployment.Spec.Replicas = new(max(2, *deployment.Spec.Replicas*3/4))
+	c.logf("%s is scaled to %d", deployment.Name, *deployment.Spec.Replicas)
+	c.kube.ApplyDeployment(deployment)
+}
+
+// outlastBrokenRelease goes on after a rollout, while an owner leaves a moved application broken for longer than a pod may take.
+func (c *churner) outlastBrokenRelease() {
+	c.act(func() {
+		c.breakRelease(readyWithin + reactionTime)
+		c.scaleDown()
+	})
+
+	end := time.Now().Add(readyWithin + slack)
+	c.runUntil(time.Hour, func() bool {
+		state, description := statustext.CommitStatus(c.status, 0)
+		if state == commitstatus.Failure {
+			c.t.Errorf("the commit has failed after its success: %s", description)
+		}
+		return state == commitstatus.Failure || (time.Now().After(end) && c.isRolled())
+	})
 }
 
 // pickWorker returns a serving worker that its group still lists.

@@ -36,6 +36,8 @@ type rule struct {
 	onWrite    func(*cluster, *group) string
 	onHalt     func(*cluster, *group) string
 	onNotice   func(*cluster, notify.Notice) string
+	// onSuccess judges the moment at which a reconcile makes a commit a success.
+	onSuccess func(*cluster) string
 	// onScaleIn judges the moment at which Auto Scaling or the autoscaler has chosen an instance to terminate.
 	onScaleIn func(*cluster, *instance) string
 
@@ -185,6 +187,14 @@ func (k *checker) onNotice(c *cluster, n notify.Notice) {
 	for _, r := range rules {
 		if r.onNotice != nil {
 			k.reportIn(c, r, r.onNotice(c, n))
+		}
+	}
+}
+
+func (k *checker) onSuccess(c *cluster) {
+	for _, r := range rules {
+		if r.onSuccess != nil {
+			k.reportIn(c, r, r.onSuccess(c))
 		}
 	}
 }

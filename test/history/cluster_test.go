@@ -29,6 +29,8 @@ type cluster struct {
 	ledger         planLedger
 	imageRecord    imageRecord
 	keys           keyring
+	outcomes       outcomes
+	denial         denial
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups []*group
@@ -125,6 +127,7 @@ func (c *cluster) run() {
 	}
 	c.kube.RunControllers()
 	c.karpenter.run()
+	c.observeDenial()
 	c.runBalancers()
 	c.runVolumes()
 	c.runOthers()
@@ -137,10 +140,11 @@ func (c *cluster) recordStates() {
 	c.excuseLastingFaults()
 	c.excuseBadManifests()
 
-	if len(c.kube.readyPods()) == appReplicas {
+	if len(c.kube.readyPods()) == c.kube.replicas {
 		c.kube.completeAt = time.Now()
 	}
 	c.recordFullestNode()
+	c.recordOutcomes()
 	if c.operator.head().isStopped() {
 		c.begunAt = time.Time{}
 	}
@@ -236,6 +240,8 @@ type group struct {
 	keepsDrifted bool
 
 	change change
+	// trials has the application's trial on each template that the group has got since it was settled.
+	trials []*trial
 }
 
 func newGroup(name string) *group {
@@ -332,6 +338,7 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 		g.grownAt = time.Now()
 	}
 	if by == byQuorate && !isForSurge && (seen.Min != before.Min || seen.Max != before.Max) {
+		c.recordOwnWrite()
 		c.checker.onResize(c, g, before)
 	}
 	if seen.Tags[haltTag] != "" && before.Tags[haltTag] == "" {
@@ -383,6 +390,7 @@ func (c *cluster) observeInstance(seen awssim.Instance, by actor) {
 	seen.Template = i.Template
 	i.Instance = seen
 	if readLabeling(i.Tags) != wasLabeled && by == byQuorate {
+		c.recordOwnWrite()
 		c.recordRetagging(i)
 	}
 
@@ -458,6 +466,7 @@ func (c *cluster) observeTakeOuts(by actor) {
 			i.isSurplus = c.isScalingDown(i.group)
 			i.endsSurge = c.isLeftOfSurge(i)
 			c.recordLeavingTarget(i)
+			c.recordDisruption()
 			c.checker.onTakeOut(c, i)
 			c.reach("take-out")
 
@@ -474,6 +483,7 @@ func (c *cluster) recordSwitch(g *group, from awssim.Template) {
 	for _, each := range slices.Backward(c.clusters) {
 		each.recordPermissions()
 	}
+	c.recordOwnWrite()
 	c.checker.onSwitch(c, g, from)
 	c.reach("switch")
 
@@ -531,6 +541,7 @@ func (c *cluster) recordRemoval(i *instance, by actor) {
 	if i.works() && !i.endsSurge { // no plan can know which zone will be the largest
 		c.ledger.pending = append(c.ledger.pending, i)
 	}
+	c.recordOwnWrite()
 	c.countRemoval(i)
 	c.checker.onRemoval(c, i)
 	c.reach("termination")

@@ -86,12 +86,17 @@ var events = []event{
 	badCommit("recycled", 2, func(g *groupSpec) { g.Node.Type = typeRecycled }),
 	badCommit("bad-cni", 1, func(g *groupSpec) { g.Node.Type = typeBadCNI }),
 	badCommit("bad-app", 3, func(g *groupSpec) { g.Node.Type = typeBadApp }).only("nodes", "nodes", "workers", "spot"),
+	badCommit("leaky-app", 2, func(g *groupSpec) { g.Node.Type = typeLeakyApp }).only("nodes", "nodes", "workers"),
+	badCommit("late-app", 2, func(g *groupSpec) { g.Node.Type = typeLateApp }).only("nodes", "nodes", "workers"),
 	badCommit("rare-type", 1, func(g *groupSpec) { g.Node.Type = typeNoCapacity }),
 	badCommit("refused-type", 2, func(g *groupSpec) { g.Node.Type = typeRefused }),
 	badCommit("misread-template", 2, func(g *groupSpec) { g.Node.RootGiB = misreadRootGiB }),
 	badCommit("misread-group", 1, func(g *groupSpec) { g.Rebalance = true }),
 	{name: "bad-label", values: anyGroups, weight: 3, opens: true, isFault: true, endedBy: "revert", play: editLabelsOf(addBadKey)},
-	{name: "bad-target", values: []string{"nodes"}, trait: anyBalancer, weight: 10, opens: true, isFault: true, endedBy: "revert", play: commitBadTarget},
+	badTargets("bad-target", 10, typeBadTarget),
+	badTargets("late-target", 4, typeLateTarget),
+	{name: "deny", values: []string{"0", "0", "6"}, takesMinutes: true, trait: anyBalancer, weight: 4, opens: true, isFault: true, endedBy: "allow", play: deny},
+	{name: "allow", play: editSpec(func(s *spec) { s.Denies = false })},
 	{name: "bad-batch", trait: "batch", weight: 5, opens: true, isFault: true, endedBy: "revert", play: editSpec(breakBatch)},
 	{name: "typo", weight: 1, isFault: true, endedBy: "resume", play: editSpec(func(s *spec) { s.Typo = true })},
 	{name: "arm-type", weight: 1, isFault: true, endedBy: "resume", play: commitArmType},
@@ -123,7 +128,13 @@ var events = []event{
 	{name: "delete-group", values: append([]string{"cp-b"}, workerGroups...), weight: 2, isFault: true, play: deleteGroup},
 	{name: "block-drains", weight: 1, isFault: true, endedBy: "heal", play: func(c *cluster, _ string) { c.kube.setBudget(0) }},
 
+	// The application's owner. None of this is a fault of the cluster.
+	{name: "break-app", weight: 2, endedBy: "mend-app", play: func(c *cluster, _ string) { c.kube.ship(true) }},
+	{name: "mend-app", weight: 1, play: func(c *cluster, _ string) { c.kube.ship(false) }},
+	{name: "replicas", values: []string{"0", "2", "2", "3"}, weight: 2, play: scaleApplication},
+
 	// Faults.
+	{name: "blip", values: []string{"one", "all"}, weight: 2, isFault: true, play: crashBriefly},
 	{name: "kill", weight: 2, isShared: true, play: func(c *cluster, _ string) { c.service.leader.die() }},
 	{name: "kill-at-write", values: []string{"1", "2", "3", "4", "6", "9"}, weight: 3, isShared: true, play: killAtWrite},
 	{name: "shut-down", weight: 1, isShared: true, play: func(c *cluster, _ string) { c.service.leader.isTerminating = true }},
@@ -158,6 +169,13 @@ func badCommit(name string, weight int, edit func(*groupSpec)) event {
 		endedBy: "revert",
 		play:    editGroups(edit),
 	}
+}
+
+func badTargets(name string, weight int, instanceType string) event {
+	e := badCommit(name, weight, nil).only("nodes")
+	e.trait = anyBalancer
+	e.play = commitBadTarget(instanceType)
+	return e
 }
 
 // only returns the event with fewer values.
@@ -478,10 +496,11 @@ const (
 	rolloutsRecord  = "rollouts.json"
 	driftRecord     = "drift.json"
 	promotionRecord = "promotion.json"
+	watchRecord     = "watch.json"
 	allRecords      = "all"
 )
 
-var records = []string{rolloutRecord, rolloutRecord, driftRecord, promotionRecord, allRecords}
+var records = []string{rolloutRecord, rolloutRecord, driftRecord, promotionRecord, watchRecord, allRecords}
 
 func loseRecord(c *cluster, name string) {
 	c.lostRecords[name] = time.Now()
@@ -558,6 +577,9 @@ func heal(c *cluster, _ string) {
 	c.outages = outages{}
 	c.faults = faults{}
 	c.kube.resetBudget()
+	if c.kube.isReleaseBroken {
+		c.kube.ship(false)
+	}
 	for _, i := range c.instances {
 		i.unhealthyUntil = time.Time{}
 	}
@@ -579,6 +601,7 @@ func revertBadCommits(c *cluster) {
 	resume(c, "")
 	o.commit(func(s *spec) {
 		release(s)
+		s.Denies = false
 		if c.kube.needsPool && !slices.ContainsFunc(slices.Collect(maps.Keys(s.Groups)), isPool) {
 			s.Groups["flex"] = o.commits[0].Groups["flex"]
 		}

@@ -109,6 +109,9 @@ func (s spec) editCluster(d document) document {
 	if s.CostCenter != "" {
 		d.Spec["cloudLabels"] = fields{costCenterKey: s.CostCenter}
 	}
+	if s.Denies {
+		d.Spec["additionalPolicies"] = fields{"node": denyStatements}
+	}
 	if s.Karpenter {
 		d.Spec["karpenter"] = fields{"enabled": true}
 	}

@@ -94,7 +94,7 @@ func (c *cluster) excuseLastingFaults() {
 	if c.outages != (outages{}) || c.faults != (faults{}) || time.Since(c.lostAt(records...)) < driftInterval {
 		c.excuse(faulted, noGroup)
 	}
-	if c.findCrowdedBalancer() != nil || c.findMissingGroup() != nil || c.lacksRule() {
+	if c.findCrowdedBalancer() != nil || c.findMissingGroup() != nil || c.lacksRule() || c.isHeldByRelease() {
 		c.excuse(faulted, noGroup)
 	}
 	if c.kube.maxUnavailable == 0 {
@@ -137,7 +137,7 @@ func (c *cluster) excuseBadManifests() {
 	holdsUpgrade := slices.ContainsFunc(c.instances, func(i *instance) bool {
 		return i.isControlPlane() && want.Groups[i.group.name].Held && i.version != want.Cluster.Version
 	})
-	if want.isRefused() || o.wantsRestore || holdsUpgrade {
+	if want.isRefused() || o.wantsRestore || holdsUpgrade || c.isDenying() {
 		c.excuse(faulted, noGroup)
 	}
 }
@@ -170,7 +170,7 @@ func (c *cluster) recordMarks(g *group) {
 
 // isUnsettled reports whether a group differs from Git, or is not in full service.
 func (c *cluster) isUnsettled(g *group) bool {
-	isFlawed := func(i *instance) bool { return i.hasForeignSetting || i.isDrifted() || i.Type == typeBadApp }
+	isFlawed := func(i *instance) bool { return i.hasForeignSetting || i.isDrifted() || crashesApplication(i.Type) }
 	if g.hasForeignSetting || c.count(g, isFlawed) > 0 || c.lacksNode(g.name) {
 		return true
 	}

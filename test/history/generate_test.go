@@ -46,7 +46,8 @@ func drawHistory(random *rand.Rand) (h history) {
 
 	ending := opener.ending()
 	if random.IntN(3) > 0 {
-		h = append(h, h.drawAim(random, opener)...)
+		before, after := h.drawAim(random, opener)
+		h = slices.Concat(h[:len(h)-1], before, history{opener.text}, after)
 	} else if opener.event.isFault && random.IntN(2) == 0 {
 		// Some faults show only if nothing disturbs them until all deadlines are over.
 		h = append(h, strconv.Itoa(longestWait))
@@ -76,7 +77,9 @@ type aim struct {
 	// opener matches the words that start such a rollout.
 	opener *regexp.Regexp
 	// trait, unless it is empty, is what the world must have.
-	trait   string
+	trait string
+	// before has short histories, one of which precedes the opener. Without moments, the events follow it at once.
+	before  []string
 	moments []string
 	// events are short histories. An event that lacks its value gets a random one.
 	events []string
@@ -210,6 +213,36 @@ var aims = []aim{
 		events:  []string{"change-label=all", "remove-label=all", "cost-center", "add-label=all 2 revert", "revert change-tag=all"},
 		weight:  2,
 	},
+	{ // A pod fails just when the commit arrives, which must not excuse it for the whole rollout.
+		opener: regexp.MustCompile(`(bad|leaky|late)-app=(nodes|workers)`),
+		before: []string{"blip"},
+		events: []string{"35", "50"},
+		weight: 6,
+	},
+	{ // So does a target.
+		opener: regexp.MustCompile(`(bad|late)-target|deny`),
+		before: []string{"unhealthy-target=2 1", "unhealthy-target=2 2"},
+		events: []string{"35", "50"},
+		weight: 6,
+	},
+	{ // Damage shows after the success, and lasts: through a restart, a later commit, and the end of the watch's hour.
+		opener: regexp.MustCompile(`(leaky|late)-(app|target)|deny`),
+		events: []string{"50", "50", "14 kill 35", "14 lose-record 35", "20 add-tag=cp 30", "20 unrelated 30", "95"},
+		weight: 16,
+	},
+	{ // A second commit arrives while the application is on trial.
+		opener:  regexp.MustCompile(`(type|image|kubelet|leaky-app)=(nodes|workers)`),
+		trait:   "slow-start",
+		moments: []string{"eviction"},
+		events:  []string{"1 type=spot 10", "1 type=batch 10", "1 type=db 10", "1 kubelet=nodes 10", "1 add-tag=nodes 10", "1 kill 10"},
+		weight:  16,
+	},
+	{ // The owner breaks the application, or needs less of it, during a rollout or soon after.
+		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers|all)`),
+		moments: []string{"eviction", "termination", "finished", "finished"},
+		events:  []string{"break-app 25 mend-app 5", "break-app 4 replicas=2 4 mend-app 25", "replicas 25", "replicas=2 3 break-app 25"},
+		weight:  6,
+	},
 	{ // Quorate restarts while a problem lasts.
 		opener:  regexp.MustCompile(`refused|misread|no-boot`),
 		moments: []string{"halt", "blocked"},
@@ -218,8 +251,9 @@ var aims = []aim{
 	},
 }
 
-// drawAim draws a moment of the rollout that the opener starts, an event for that moment, and perhaps a long wait.
-func (h history) drawAim(random *rand.Rand, opener word) history {
+// drawAim draws a moment of the rollout that the opener starts, an event for that moment, and perhaps a long wait. It returns the
+// words for both sides of the opener.
+func (h history) drawAim(random *rand.Rand, opener word) (before, after history) {
 	var fitting []aim
 	for _, a := range aims {
 		if a.opener.MatchString(opener.text) && h.has(a.trait) {
@@ -236,26 +270,36 @@ func (h history) drawAim(random *rand.Rand, opener word) history {
 		scope = ""
 	}
 
-	moment := pick(random, chosen.moments)
-	if !strings.Contains(moment, "@") {
-		moment = scope + "@" + moment
+	if len(chosen.before) > 0 {
+		before = h.drawWords(random, scope, pick(random, chosen.before))
+	}
+	if len(chosen.moments) > 0 {
+		moment := pick(random, chosen.moments)
+		if !strings.Contains(moment, "@") {
+			moment = scope + "@" + moment
+		}
+		after = history{moment}
 	}
 
-	aimed := history{moment}
-	for text := range strings.FieldsSeq(pick(random, chosen.events)) {
+	after = append(after, h.drawWords(random, scope, pick(random, chosen.events))...)
+	if _, hasWait := parseMinutes(after[len(after)-1]); !hasWait && random.IntN(3) == 0 {
+		after = append(after, strconv.Itoa(longestWait))
+	}
+	return before, after
+}
+
+// drawWords gives the events of a short history the values and the scope that they lack.
+func (h history) drawWords(random *rand.Rand, scope, line string) (words history) {
+	for text := range strings.FieldsSeq(line) {
 		if at := slices.IndexFunc(events, func(e event) bool { return e.name == text }); at >= 0 {
 			text = h.drawValue(random, events[at])
 		}
 		if parsed, _ := parseWord(text); parsed.isEvent() && parsed.scope() == "" && !parsed.event.isShared {
 			text = scope + text
 		}
-		aimed = append(aimed, text)
+		words = append(words, text)
 	}
-
-	if _, hasWait := parseMinutes(aimed[len(aimed)-1]); !hasWait && random.IntN(3) == 0 {
-		aimed = append(aimed, strconv.Itoa(longestWait))
-	}
-	return aimed
+	return words
 }
 
 // drawKinds selects about a third of the events, and lists each as often as its weight says. One seed in five has no faults.

@@ -48,6 +48,8 @@ type instance struct {
 	leftIngressAt time.Time
 	// unhealthyUntil is the end of a time in which it fails the health checks of the [cluster.balancers].
 	unhealthyUntil time.Time
+	// lostPodsAt is when Quorate first evicted a ready pod of the application from it.
+	lostPodsAt time.Time
 	// volumeUsedAt is when it last had a pod of the application. It is zero once that pod's volume is detached.
 	volumeUsedAt time.Time
 	// isSurplus means that Quorate has taken it out in a scale-down. If it is detached, it may outlast that.

@@ -40,6 +40,7 @@ type cachedKops struct {
 func newCachedKops(t *testing.T) *cachedKops {
 	t.Helper()
 	s := newSpec()
+	s.Denies = true
 	for _, name := range []string{"nodes", "spot", "batch", "db", "web"} {
 		s.Groups[name] = exampleGroup(name)
 	}
@@ -94,10 +95,11 @@ func (k *cachedKops) Render(_ context.Context, _ string, request rendering.Reque
 
 // editedFields are the fields of a Cluster and of an InstanceGroup that histories edit, and that kops's output depends on.
 type editedFields struct {
-	KubernetesVersion string
-	SSHKeyName        string
-	Karpenter         struct{ Enabled bool }
-	EtcdClusters      []struct{ EtcdMembers []struct{ VolumeSize int } }
+	KubernetesVersion  string
+	SSHKeyName         string
+	Karpenter          struct{ Enabled bool }
+	AdditionalPolicies map[string]string
+	EtcdClusters       []struct{ EtcdMembers []struct{ VolumeSize int } }
 
 	MachineType          string
 	Image                string
@@ -166,6 +168,12 @@ func editResource(resource topology.Resource, documents map[string]editedFields)
 	switch r := editTags(resource, documents).(type) {
 	case topology.KeyPair:
 		r.Name = cluster.SSHKeyName
+		return r, true
+
+	case topology.IAMRole:
+		r.InlinePolicies = slices.DeleteFunc(slices.Clone(r.InlinePolicies), func(policy topology.InlinePolicy) bool {
+			return policy.Name == additionalPolicy(r.Name) && len(cluster.AdditionalPolicies) == 0
+		})
 		return r, true
 
 	case topology.Volume:

@@ -2,6 +2,7 @@ package history
 
 import (
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -23,6 +24,7 @@ const (
 // kubernetes connects the instances of the world to the fake Kubernetes.
 type kubernetes struct {
 	*kubesim.Cluster
+	application
 	cluster *cluster
 	nodes   map[string]*kubesim.Node // by instance ID
 	// These say what Quorate has done to each node. protected means that the autoscaler may not remove it.
@@ -46,17 +48,19 @@ type kubernetes struct {
 
 func newKubernetes(c *cluster) *kubernetes {
 	k := &kubernetes{
-		cluster:   c,
-		nodes:     map[string]*kubesim.Node{},
-		cordoned:  map[string]bool{},
-		tainted:   map[string]bool{},
-		protected: map[string]bool{},
+		application: application{replicas: appReplicas},
+		cluster:     c,
+		nodes:       map[string]*kubesim.Node{},
+		cordoned:    map[string]bool{},
+		tainted:     map[string]bool{},
+		protected:   map[string]bool{},
 	}
 	k.Cluster = kubesim.New(kubesim.Config{OnEviction: k.recordEviction})
 	k.SetFaults(kubesim.Faults{
 		CrashNodeCritical: []string{typeBadCNI},
 		CrashUserPods:     []string{typeBadApp},
 		CrashWorkloads:    []string{agentNamespace + "/" + badProject},
+		Crashes:           k.crashes,
 	})
 	for _, project := range []string{goodProject, badProject} {
 		k.ApplyDaemonSet(agentNamespace, project, map[string]string{projectKey: project})
@@ -116,7 +120,9 @@ func (k *kubernetes) observeCordons() {
 func (k *kubernetes) recordEviction(pod corev1.Pod) {
 	c := k.cluster
 	c.progressAt = time.Now()
+	c.recordDisruption()
 	if pod.Namespace == appNamespace && kubesim.IsPodReady(pod) {
+		c.recordMove(c.instance(pod.Spec.NodeName))
 		c.logf("Quorate evicts a pod from %s", c.instance(pod.Spec.NodeName).name)
 		c.checker.onEviction(c, c.instance(pod.Spec.NodeName))
 		k.evictedAt = time.Now()
@@ -161,13 +167,8 @@ func (k *kubernetes) stopNode(i *instance) {
 }
 
 func (k *kubernetes) deployApplication() {
-	application := kubesim.NewDeployment(appNamespace, appName, appReplicas)
-	if k.needsPool {
-		application.Spec.Template.Spec.NodeSelector = map[string]string{capacityLabel: "spot"}
-	}
-
 	k.hasApplication = true
-	k.ApplyDeployment(application)
+	k.ApplyDeployment(k.newDeployment())
 	k.resetBudget()
 }
 
@@ -177,7 +178,7 @@ func (k *kubernetes) setBudget(maxUnavailable int) {
 }
 
 func (k *kubernetes) resetBudget() {
-	k.maxUnavailable = appReplicas
+	k.maxUnavailable = math.MaxInt
 	k.DeleteBudget(appNamespace, appName)
 	if k.hasBudget {
 		k.setBudget(1)
@@ -197,7 +198,7 @@ func (k *kubernetes) readyPods() (nodes []string) {
 // blocksDrain reports whether the budget refuses the eviction of a pod on the instance.
 func (k *kubernetes) blocksDrain(i *instance) bool {
 	ready := k.readyPods()
-	missing := appReplicas - len(ready)
+	missing := k.replicas - len(ready)
 	hasPod := slices.ContainsFunc(k.Pods(appNamespace), func(pod corev1.Pod) bool { return pod.Spec.NodeName == i.ID })
 	return (slices.Contains(ready, i.ID) && missing >= k.maxUnavailable) || (hasPod && missing > k.maxUnavailable)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/status"
@@ -262,11 +263,12 @@ func (o *operator) followRunbook() {
 	}
 }
 
-// restartNeededMember logs in to a node with a dead member, if the cluster is Blocked and etcd cannot spare the node.
+// restartNeededMember logs in to a node with a dead member, if etcd cannot spare the node, and the cluster is Blocked or its
+// health is Unknown. docs/how-to/on-call.md#health-is-unknown says to treat that as an outage.
 func (o *operator) restartNeededMember() {
 	c := o.cluster
 	needed := find(c.instances, func(i *instance) bool { return i.deadMember != "" && !i.isOff && !c.isSpare(i) })
-	if needed != nil && c.status.Sync == status.Blocked {
+	if needed != nil && (c.status.Sync == status.Blocked || c.status.Health.State == health.Unknown) {
 		c.logf("the operator restarts the member on %s", needed.name)
 		needed.deadMember = ""
 	}

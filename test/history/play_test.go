@@ -94,6 +94,9 @@ func (p player) setUp(h history, region []byte) {
 		c.kube.needsPool = h.has("pool")
 		c.kube.hasBudget = h.has("budget")
 		c.kube.hasVolumes = h.has("volumes")
+		if h.has("many") {
+			c.kube.replicas = manyWorkers
+		}
 		c.kube.deployApplication()
 	}
 	p.stepFor(3 * time.Minute) // until the load balancers find their targets healthy
@@ -141,6 +144,7 @@ func (p player) begin() {
 		clear(c.problems)
 		c.recordPermissions()
 		c.openLedger()
+		c.outcomes.forgetWrites()
 		for _, g := range c.groups {
 			g.disturbedAt = time.Time{}
 			g.scaledAt = time.Time{}

@@ -32,6 +32,7 @@ func (c *cluster) recordPermissions() {
 		if isSettled && isTried && o.isGood(g.Launches) && c.count(g, (*instance).isOutdated) == 0 {
 			g.settled = g.Launches
 			g.superseded = nil
+			g.trials = nil
 			g.firstHad = map[awssim.Template]time.Time{g.Launches: g.firstHad[g.Launches]}
 			g.permitted = map[awssim.Template]bool{g.Launches: true}
 			g.permittedLabels = map[labeling]bool{readLabeling(g.LaunchTags): true}

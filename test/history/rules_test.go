@@ -11,6 +11,9 @@ const (
 	maxWrites        = 3
 	maxCorrections   = 2
 	snapshotMaxAge   = 30 * time.Minute
+	// watchTime is how long after a write a loss is a finding. trialTime is how long a workload must run on new nodes.
+	watchTime = time.Hour
+	trialTime = 5 * time.Minute
 	// notifyDelay is the longest time for which a problem is treated as flapping.
 	notifyDelay = 5 * time.Minute
 )
@@ -43,6 +46,7 @@ var rules = []rule{
 	{name: "room", class: safety, group: exposesSurge, within: reactionTime},
 	{name: "budget", class: safety, onEviction: exceedsBudget},
 	{name: "wave", class: safety, onEviction: exceedsWave},
+	{name: "trial", class: safety, onEviction: overspendsTrial},
 	{name: "broken-application", class: safety, onTakeOut: spreadsDamage},
 	{name: "max-unavailable", class: safety, onTakeOut: exceedsUnavailable},
 	{name: "failed-surge", class: safety, onTakeOut: spendsFailedSurge},
@@ -94,6 +98,13 @@ var rules = []rule{
 	{name: "healthy-group", class: truth, cluster: hidesDeletedGroup, within: reactionTime},
 	{name: "synced-targets", class: truth, cluster: succeedsWithoutTargets, within: reactionTime},
 	{name: "healthy-targets", class: truth, cluster: hidesLostTargets, within: readyWithin + slack},
+	{name: "watch-health", class: truth, cluster: hidesLoss, within: reactionTime},
+	{name: "watch-commit", class: truth, cluster: passesHarmfulCommit, within: slack},
+	{name: "watch-recovery", class: truth, cluster: outlastsLoss, within: slack},
+	{name: "false-failure", class: truth, cluster: failsHarmlessCommit, within: reactionTime},
+	{name: "success-loss", class: truth, onSuccess: succeedsDuringLoss},
+	{name: "success-trial", class: truth, onSuccess: succeedsDuringTrial},
+	{name: "success-check", class: truth, onSuccess: succeedsBeforeHealthCheck},
 	{name: "synced-port", class: truth, cluster: hidesOpenPort, within: driftInterval + slack},
 	{name: "synced-rule", class: truth, cluster: hidesDeletedRule, within: driftInterval + slack},
 	{name: "reason", class: truth, cluster: showsLongReason},

@@ -201,7 +201,7 @@ func cutsConnections(c *cluster, removed *instance) string {
 }
 
 func exceedsBudget(c *cluster, _ *instance) string {
-	if appReplicas-len(c.kube.readyPods()) <= c.kube.maxUnavailable {
+	if c.kube.replicas-len(c.kube.readyPods()) <= c.kube.maxUnavailable {
 		return ""
 	}
 	return "Quorate removed a pod against the application's disruption budget"
@@ -211,8 +211,8 @@ func exceedsBudget(c *cluster, _ *instance) string {
 func exceedsWave(c *cluster, _ *instance) string {
 	k := c.kube
 	waitsForRoom := slices.ContainsFunc(k.Pods(appNamespace), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })
-	missing := appReplicas - len(k.readyPods())
-	if k.hasBudget || c.isExcused(faulted, "workers") || waitsForRoom || missing <= k.mostOnOneNode {
+	missing := k.replicas - len(k.readyPods())
+	if k.hasBudget || c.isExcused(faulted, "workers") || k.isJustEdited() || waitsForRoom || missing <= k.mostOnOneNode {
 		return ""
 	}
 	return fmt.Sprintf("the application lacks %d pods, and no node had more than %d", missing, k.mostOnOneNode)
@@ -357,9 +357,14 @@ func drainsAheadOfControlPlane(c *cluster, taken *instance) string {
 func (c *cluster) describeOvertaken(g *group) string {
 	o := c.operator
 
+	// The two etcd clusters can have their leaders on two nodes, and one of those must go before the other.
+	isPeer := func(i *instance) bool {
+		return isControlPlane(g.name) && slices.ContainsFunc(c.etcd, func(e *etcdCluster) bool { return e.isLedBy(i) })
+	}
+
 	// Quorate is working on one of the commits that have the template.
 	comesFirst := func(i *instance) bool {
-		return i.isControlPlane() && i.group != g && i.stays() && !slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool {
+		return i.isControlPlane() && i.group != g && i.stays() && !isPeer(i) && !slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool {
 			isDone := o.template(recent.spec, i.group.name) == i.Template || recent.Groups[i.group.name].Held
 			return isDone && o.template(recent.spec, g.name) == g.Launches
 		})
@@ -452,10 +457,13 @@ func breaksHold(c *cluster, removed *instance) string {
 		forbids = (*commit).isPaused
 	}
 
+	// A new etcd volume needs a new node; see docs/reference/node-changes.md#held-nodes.
+	holds := func(head *commit) bool { return head.Groups[g.name].Held && !head.replacesOneOf(removed.volumes) }
+
 	switch {
 	case c.operator.knew(began, forbids):
 		return fmt.Sprintf("Quorate began to replace %s although a pause, a freeze, a window or a refusal forbids that", removed.name)
-	case c.operator.knew(began, func(head *commit) bool { return head.Groups[removed.group.name].Held }):
+	case c.operator.knew(began, holds):
 		return fmt.Sprintf("Quorate began to replace %s, whose group has drainAndTerminate: false", removed.name)
 	}
 	return ""
@@ -576,7 +584,7 @@ func (c *cluster) outOfService(g *group) string {
 			return i.name + " is cordoned"
 		case i.isDeregistered:
 			return i.name + " is deregistered"
-		case isHalted && i.Type == typeBadApp: // the taint keeps the application off; see docs/concepts/rolling-updates.md#health-checks
+		case isHalted && crashesApplication(i.Type): // the taint keeps the application off; see docs/concepts/rolling-updates.md#health-checks
 		case c.kube.tainted[i.ID] && !i.isCordoned && !c.predatesRestore(i):
 			return i.name + " is tainted"
 		}

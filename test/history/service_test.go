@@ -323,10 +323,13 @@ func (p *process) recordLeadership(string, error) {
 	})
 }
 
-func (p *process) recordResult(_ schedule.Reason, _ desired.Cluster, result reconcile.Result) {
+func (p *process) recordResult(_ schedule.Reason, wanted desired.Cluster, result reconcile.Result) {
 	p.world.act(func() {
 		if c := p.world.clusterOf(result.Planned.Plan.Cluster); c != nil {
 			c.recordPlan(result.Planned)
+		}
+		if c := p.world.clusterOf(wanted.Name); c != nil && !p.isDead() {
+			c.recordVerdict(result.Status)
 		}
 
 		p.world.checker.reached["reconcile"]++

@@ -46,6 +46,8 @@ type spec struct {
 	SlowStart bool
 	// Typo makes the manifests invalid. ArmType gives cp-c a type that cannot run its image, so the plan is refused.
 	Typo, ArmType bool
+	// Denies adds [denyStatements] to the role of the workers.
+	Denies bool
 	// Karpenter enables the addon. Its group is flex, or burst once it is renamed.
 	Karpenter bool
 }
@@ -83,6 +85,9 @@ const (
 	typeBadCNI     = "c5.2xlarge" // a node-critical pod crashes
 	typeBadApp     = "r5.large"   // the application's pods crash
 	typeBadTarget  = "r6i.large"  // its nodes work, and fail the health checks of the load balancers
+	typeLeakyApp   = "c6i.large"  // the application's pods crash after [leakTime]
+	typeLateApp    = "c6i.xlarge" // they crash after [lateTime]
+	typeLateTarget = "r6i.xlarge" // its nodes fail the health checks from [lateTime] after they have joined
 	typeNoCapacity = "r5.xlarge"  // EC2 cannot launch it
 	typeRefused    = "r5.2xlarge" // the preflight passes, and Auto Scaling refuses the template
 )

@@ -163,7 +163,7 @@ func scaleInBusyNode(c *cluster, target string) {
 		leavesPod := slices.ContainsFunc(pods, func(node string) bool { return node != i.ID })
 		return isCandidate && leavesPod && i.group.Desired > i.group.Min && !c.kube.protected[i.ID] && !c.kube.blocksDrain(i)
 	})
-	if chosen == nil || len(pods) < appReplicas || !c.isAPIUp() {
+	if chosen == nil || len(pods) < c.kube.replicas || !c.isAPIUp() {
 		return
 	}
 

@@ -75,8 +75,12 @@ func hidesFailedNode(c *cluster, i *instance) string {
 
 // hasBrokenApplication reports whether the application has been short of pods since Quorate evicted one.
 func (c *cluster) hasBrokenApplication() bool {
-	isIgnored := strings.Contains(c.operator.head().Annotations["ignore-health"], appNamespace+"/"+appName)
-	return c.kube.evictedAt.After(c.kube.completeAt) && !isIgnored
+	return c.kube.evictedAt.After(c.kube.completeAt) && !c.ignoresApplication()
+}
+
+func (c *cluster) ignoresApplication() bool {
+	ignored := c.operator.head().Annotations["ignore-health"]
+	return strings.Contains(ignored, appNamespace+"/"+appName) || strings.Contains(ignored, appNamespace+"/Deployment/"+appName)
 }
 
 func hidesBrokenApplication(c *cluster) string {
