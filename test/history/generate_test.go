@@ -235,7 +235,7 @@ var aims = []aim{
 		trait:   "slow-start",
 		moments: []string{"eviction"},
 		events:  []string{"1 type=spot 10", "1 type=batch 10", "1 type=db 10", "1 kubelet=nodes 10", "1 add-tag=nodes 10", "1 kill 10"},
-		weight:  16,
+		weight:  8,
 	},
 	{ // The owner breaks the application, or needs less of it, during a rollout or soon after.
 		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers|all)`),

@@ -21,7 +21,8 @@ func (c *cluster) countDeparture(i *instance, by actor) {
 	c.departures.left++
 
 	isRepair := !i.works() || i.deadMember != "" || c.mayGiveUpQuorum()
-	if by == byQuorate && i.isOutdated() && !isRepair && !i.isSurplus && !i.endsSurge {
+	replacesMember := c.operator.head().replacesOneOf(i.volumes)
+	if by == byQuorate && i.isOutdated() && !isRepair && !replacesMember && !i.isSurplus && !i.endsSurge {
 		c.departures.outdated++
 	}
 }

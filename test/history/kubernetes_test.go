@@ -2,7 +2,6 @@ package history
 
 import (
 	"maps"
-	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -178,7 +177,7 @@ func (k *kubernetes) setBudget(maxUnavailable int) {
 }
 
 func (k *kubernetes) resetBudget() {
-	k.maxUnavailable = math.MaxInt
+	k.maxUnavailable = appReplicas
 	k.DeleteBudget(appNamespace, appName)
 	if k.hasBudget {
 		k.setBudget(1)

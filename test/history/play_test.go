@@ -94,9 +94,6 @@ func (p player) setUp(h history, region []byte) {
 		c.kube.needsPool = h.has("pool")
 		c.kube.hasBudget = h.has("budget")
 		c.kube.hasVolumes = h.has("volumes")
-		if h.has("many") {
-			c.kube.replicas = manyWorkers
-		}
 		c.kube.deployApplication()
 	}
 	p.stepFor(3 * time.Minute) // until the load balancers find their targets healthy

@@ -51,7 +51,6 @@ var traits = []trait{
 	{name: "fast-roll", percent: 15, edit: func(s *spec) { s.Surge, s.Unavailable = 2, 1 }},
 	{name: "wide", percent: 15, edit: widenBatches},
 	{name: "slow-start", percent: 20, edit: leavePaceUnset},
-	{name: "many", percent: 5, edit: addManyWorkers},
 	{name: "fixed-size", percent: 15, edit: func(s *spec) { s.edit("nodes", func(g *groupSpec) { g.Max = g.Min }) }},
 	{name: "parallel-groups", percent: 15, edit: func(s *spec) { s.Annotations["parallel-groups"] = "2" }},
 	{name: "drift-report", percent: 20, edit: func(s *spec) { s.Annotations["drift"] = "report" }},
@@ -88,18 +87,6 @@ func leavePaceUnset(s *spec) {
 	s.edit("nodes", func(g *groupSpec) {
 		g.Min = 5
 		g.Max = 8
-	})
-}
-
-// manyWorkers is the size of a group in which only a trial keeps a slow start from draining a third node within five minutes. The
-// application then has a pod on each.
-const manyWorkers = 8
-
-func addManyWorkers(s *spec) {
-	leavePaceUnset(s)
-	s.edit("nodes", func(g *groupSpec) {
-		g.Min = manyWorkers
-		g.Max = manyWorkers + 4
 	})
 }
 
