@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/lists"
 )
 
 // These say how long a pod or a target that has worked may fail where it is. One that is new or moving has quorate.dev/ready-within.
@@ -16,9 +17,9 @@ const (
 	outageLimit = 30 * time.Second
 )
 
-// unitsPerIsolatedMove is the number of pods or targets among which one may be moving when a change succeeds. In a large cluster, one
-// always is.
-const unitsPerIsolatedMove = 20
+// unitsPerIsolatedFailure is the number of pods or targets among which one may fail after it has worked, and one may be moving when a
+// change succeeds.
+const unitsPerIsolatedFailure = 20
 
 // A Subject is what the watch remembers of any load balancer or workload.
 type Subject struct {
@@ -87,9 +88,16 @@ type verdict struct {
 // Each pod and target has a clock of its own. Say a group of 200 Spot workers loses one every two minutes, and a new target needs three
 // to become healthy. Its load balancer is never complete, although nothing is wrong with it.
 func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
+	hasRelapsed := func(each unit) bool { return each.isInPlace && !each.created.After(s.Proven) }
 	missing := now.needed - now.working
+
+	// Among hundreds of pods, one is always broken for a reason of its own.
+	if relapsed, others := lists.Partition(now.failing, hasRelapsed); len(relapsed) <= now.needed/unitsPerIsolatedFailure {
+		missing -= len(relapsed)
+		now.failing = others
+	}
 	if missing <= 0 {
-		return Subject{Best: s.Best, Proven: now.newest, isFine: true}, verdict{}
+		return Subject{Best: s.Best, Proven: later(s.Proven, now.newest), isFine: true}, verdict{}
 	}
 	if s.ShortSince.IsZero() && !s.IsDamaged && !p.isAfterWrite {
 		return Subject{Best: now.working, Proven: now.newest, isFine: true}, verdict{}
@@ -108,8 +116,8 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 		failing[each.name] = since
 
 		limit := p.Limit
-		switch hasWorked := each.name != "" && !each.created.After(s.Proven); {
-		case !hasWorked || !each.isInPlace:
+		switch {
+		case !hasRelapsed(each):
 			moving++
 		case now.working == 0:
 			limit = outageLimit
@@ -139,8 +147,8 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	}
 	s.Problem.Missing, s.Problem.Needed = missing, now.needed
 
-	isIsolated := missing <= now.needed/unitsPerIsolatedMove
-	return s, verdict{due: due, hasRelapsed: missing > moving && !isIsolated, isIsolated: isIsolated}
+	isIsolated := missing <= now.needed/unitsPerIsolatedFailure
+	return s, verdict{due: due, hasRelapsed: missing > moving, isIsolated: isIsolated}
 }
 
 // later returns the later of two times.

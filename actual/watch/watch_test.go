@@ -487,6 +487,16 @@ func TestWorkloads(t *testing.T) {
 			w.setPods("b", false)
 			w.want(0, condition.WorkloadDown)
 		},
+		"of twenty pods, one may crash for good": func(w *world) {
+			w.deploy(slices.Repeat([]string{"b"}, 18)...)
+			w.Kubernetes.Replicas[shop] = 20
+			w.replace("a", "c")
+			w.succeed(10 * time.Minute)
+			w.setPods("c", false)
+			w.want(20*time.Minute, "")
+			w.Kubernetes.Pods[0].Ready, w.Kubernetes.Pods[0].Problem = false, "is not ready"
+			w.want(5*time.Minute, condition.WorkloadNotRecovered)
+		},
 		"a successor has ready-within": func(w *world) {
 			w.replace("a", "c")
 			w.setPods("c", false)
