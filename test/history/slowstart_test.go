@@ -82,7 +82,7 @@ func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheGroup(t *testing.T
 		"in a small group":       {shape: shape{workers: 6}, most: 2},
 		"on the first node":      {shape: shape{workers: 24}, most: 6},
 		"first in a later batch": {shape: shape{workers: 24}, movesAfter: 9, most: 6},
-		"with a second commit":   {shape: shape{workers: 16}, movesAfter: 3, most: 4, hasSecondCommit: true},
+		"with a second commit":   {shape: shape{workers: 24}, movesAfter: 9, most: 6, hasSecondCommit: true},
 		"behind a load balancer": {shape: shape{workers: 12, balancer: "ingress"}, most: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheGroup(t *testing.T
 					if !hasMoved {
 						spared = b.countEmptied()
 					}
-					if c.hasSecondCommit && hasMoved && b.countEmptied()-spared >= c.most/2 {
+					if c.hasSecondCommit && hasMoved && b.countEmptied()-spared >= c.most-1 {
 						b.operator.commit(func(s *spec) { s.Groups["db"] = newGroupSpec(0, 1) })
 						b.repository.push()
 					}
