@@ -34,6 +34,7 @@ var (
 
 	searchRule  = flag.String("rule", "", "run TestSearch for a seed that breaks a rule whose whole name matches this regular expression")
 	searchWords = flag.String("matching", "", "let TestSearch skip the seeds whose line does not match this regular expression")
+	searchKeeps = flag.Bool("keeps", false, "expect TestSearch to find nothing, and fail it unless a seed has had a lasting loss")
 )
 
 func TestMain(m *testing.M) {
@@ -98,16 +99,24 @@ func TestSearch(t *testing.T) {
 	isWanted := func(f finding) bool { return names.MatchString(f.rule) }
 	words := regexp.MustCompile(*searchWords)
 
+	played, losses := 0, 0
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		h := generate(seed)
 		if !words.MatchString(h.String()) {
 			continue
 		}
 
-		findings := play(t, h, isWanted).findings
-		if at := slices.IndexFunc(findings, isWanted); at >= 0 {
-			t.Fatalf("seed-%d: %s; HISTORY='%s'", seed, findings[at], h)
+		result := play(t, h, isWanted)
+		if at := slices.IndexFunc(result.findings, isWanted); at >= 0 {
+			t.Fatalf("seed-%d: %s; HISTORY='%s'", seed, result.findings[at], h)
 		}
+		played++
+		losses += min(1, result.reached[lastingLoss])
+	}
+
+	t.Logf("%d of %d histories had a lasting loss", losses, played)
+	if *searchKeeps && losses == 0 {
+		t.Error("no history could have broken the rule")
 	}
 }
 

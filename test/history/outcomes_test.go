@@ -145,8 +145,13 @@ func (c *cluster) recordOutcomes() {
 	if c.findLoss(0) != nil {
 		c.outcomes.lostAt = time.Now()
 	}
+	if c.findLoss(readyWithin) != nil {
+		c.checker.reached[lastingLoss]++
+	}
 	c.recordTrials()
 }
+
+const lastingLoss = "tick of a lasting loss"
 
 // readTargets counts the healthy targets without a surge. Where they follow pods it counts those, because pods may share a node.
 func (c *cluster) readTargets(b *balancer, pods []string) reading {

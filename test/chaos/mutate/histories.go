@@ -19,14 +19,40 @@ type promise struct {
 
 // historyMutants returns a mutant for each promise about rollouts, repairs and notifications.
 func historyMutants() (all []mutant) {
-	for _, p := range slices.Concat(quorumPromises, workerGatePromises, rolloutPromises, backstopPromises, companyPromises, healthPromises, planPromises, labelPromises) {
+	promises := slices.Concat(
+		quorumPromises, workerGatePromises, watchPromises, rolloutPromises, backstopPromises,
+		companyPromises, healthPromises, planPromises, labelPromises,
+	)
+	for _, p := range promises {
 		all = append(all, mutant{
 			name:     "histories: " + p.name,
 			testArgs: append(test(historyPackage, "^TestSearch$"), "-seeds", "1000", "-rule", p.rule, "-matching", p.needs),
 			edits:    p.edits,
 		})
 	}
-	return all
+	return append(all, unguarded)
+}
+
+// keepsFlag marks the test of a mutant that must pass, because another safeguard stands in for the one that is missing.
+const keepsFlag = "-keeps"
+
+func (m mutant) hasStandIn() bool { return slices.Contains(m.testArgs, keepsFlag) }
+
+// unguarded lets rollouts do all the damage that they can. The watch alone must keep that from ending green.
+var unguarded = mutant{
+	name: "histories: the worker gate and the rollout's own checks removed",
+	testArgs: append(test(historyPackage, "^TestSearch$"), "-seeds", "200", keepsFlag,
+		"-rule", "watch-health|watch-commit|success-loss|synced-targets|healthy-targets|healthy-application",
+		"-matching", `(bad|leaky|late)-(app|target)=(nodes|workers)`,
+	),
+	edits: []edit{
+		runAfter(workerGate, "leaving []string) condition.Condition {", "return condition.Condition{}"),
+		runAfter("apply/rollout/targets.go", "findTargetProblems() {", "return"),
+		runAfter("apply/rollout/problems.go", "addProblem(id string, problem Problem) {", "if id == evictedPrefix+problem.IgnoreAs { return }"),
+		runAfter("apply/rollout/evictions.go", "ClaimPods(id string) kube.KeptPods {", "return kube.KeptPods{}"),
+		runAfter("apply/rollout/evictions.go", "CheckOtherReplicas(id string) condition.Condition {", "return condition.Condition{}"),
+		runAfter("apply/rollout/workers.go", "(healthy map[string]int, isDeregistering map[string]bool) {", "balancers = nil"),
+	},
 }
 
 // runAfter inserts a statement after some text, such as the first line of a function.
@@ -78,6 +104,76 @@ var quorumPromises = []promise{
 		rule:  "connections",
 		needs: rollsControlPlane,
 		edits: []edit{runAfter("apply/node/next.go", "pendingDrains() condition.Condition {", "r.Balancers = nil")},
+	},
+}
+
+const (
+	watchPass   = "actual/watch/watch.go"
+	watchRecord = "actual/watch/record.go"
+	// damagesLate are the words whose damage shows after a success.
+	damagesLate = `late-app=(nodes|workers)|deny=6`
+)
+
+var watchPromises = []promise{
+	{
+		name:  "the watch finds what a change in place costs a load balancer",
+		rule:  "watch-health",
+		needs: `deny`,
+		edits: []edit{runAfter("actual/watch/balancers.go", "judgeBalancers() {", "return")},
+	},
+	{
+		name:  "the watch finds pods that crash after their trial",
+		rule:  "watch-health",
+		needs: `late-app`,
+		edits: []edit{runAfter("actual/watch/workloads.go", "judgeWorkloads() {", "return")},
+	},
+	{
+		name:  "the watch goes on after a success",
+		rule:  "watch-health",
+		needs: damagesLate,
+		edits: []edit{runAfter(watchRecord, "isAfterWrite(now time.Time) bool {", "return r.IsUnproven")},
+	},
+	{
+		name:  "the watch's findings outlast its hour",
+		rule:  "watch-health",
+		needs: `(` + damagesLate + `|deny=0) 9\d`,
+		edits: []edit{runAfter(watchPass, "isBehindBalancer := map[string]bool{}", "clear(p.record.Balancers)\nclear(p.record.Workloads)")},
+	},
+	{
+		name:  "the watch outlasts a restart",
+		rule:  "watch-health",
+		needs: `(late-app|late-target|deny).* kill`,
+		edits: []edit{runAfter("sync/reconcile/records/watch.go", "copied Watch) (Watch, error) {", "return Watch{}, nil")},
+	},
+	{
+		name:  "the watch fails a commit that has been a success",
+		rule:  "watch-commit",
+		needs: damagesLate,
+		edits: []edit{runAfter(watchPass, "Objects() bool {", "return r.Wait.IsSet() && len(r.Damage) == 0")},
+	},
+	{
+		name:  "the watch keeps a success waiting for a subject that is short",
+		rule:  "success-loss",
+		needs: `deny|late-target`,
+		edits: []edit{never(watchPass, "if judged.hasRelapsed || (p.record.IsUnproven && !judged.isIsolated) {")},
+	},
+	{
+		name:  "the watch keeps a success waiting for a trial",
+		rule:  "success-trial",
+		needs: rollsWorkers,
+		edits: []edit{runAfter("actual/watch/workloads.go", "for _, since := range w.Tried {", "continue")},
+	},
+	{
+		name:  "the watch keeps a success waiting for the health checks",
+		rule:  "success-check",
+		needs: `deny`,
+		edits: []edit{never("actual/watch/balancers.go", "if b.Best > 0 {")},
+	},
+	{
+		name:  "the watch leaves a new revision to its owner",
+		rule:  "false-alarm|false-failure",
+		needs: rollsWorkers + `.* break-app`,
+		edits: []edit{never("actual/watch/workloads.go", "case len(w.Revisions) > 0 && !slices.Contains(w.Revisions, pod.Revision):")},
 	},
 }
 

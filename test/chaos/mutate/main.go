@@ -93,6 +93,13 @@ func (s suite) checkMutant(ctx context.Context, m mutant, baseline func() error)
 	if err != nil {
 		return fmt.Errorf("%s: %w\n%s", m.name, err, text)
 	}
+	if m.hasStandIn() {
+		if failed {
+			return fmt.Errorf("nothing stands in: %s: %s", m.name, firstViolation(text))
+		}
+		fmt.Fprintf(s.out, "%-44s %6s  another safeguard stands in\n", m.name, time.Since(began).Round(time.Second))
+		return nil
+	}
 	if !failed {
 		fmt.Fprintf(s.out, "%-44s SURVIVED\n", m.name)
 		return fmt.Errorf("nobody noticed: %s", m.name)
