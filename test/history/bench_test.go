@@ -81,11 +81,11 @@ func measureRollout(t *testing.T, size shape, roll func(*bigCluster)) (result me
 	return result
 }
 
-// rollWithQuorate commits another instance type, and waits until the cluster is Synced.
+// rollWithQuorate commits another instance type, and waits until the nodes are done.
 func (b *bigCluster) rollWithQuorate() {
 	b.startQuorate()
 	b.commitType(goodTypes[1])
-	b.runUntil(time.Duration(3+b.shape.workers/max(1, b.shape.surge))*10*time.Minute, b.isRolled)
+	b.runUntil(time.Duration(3+b.shape.workers/max(1, b.shape.surge))*10*time.Minute, b.areNodesDone)
 }
 
 func measureRelabeling(_ *testing.T, b *bigCluster) {

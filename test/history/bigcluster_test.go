@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -280,6 +281,11 @@ func (b *bigCluster) countReplaced() (count int) {
 
 func (b *bigCluster) isRolled() bool {
 	return b.countReplaced() == len(b.old) && b.status.Sync == status.Synced
+}
+
+// areNodesDone is also true while the success only waits for the watch, which kops has no counterpart of.
+func (b *bigCluster) areNodesDone() bool {
+	return b.countReplaced() == len(b.old) && (b.status.Sync == status.Synced || b.shows(condition.Watching))
 }
 
 // runUntil moves the world until isDone, which is called with its lock. It fails the test after the limit.

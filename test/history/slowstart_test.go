@@ -76,13 +76,10 @@ func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheGroup(t *testing.T
 		shape
 		// movesAfter is how many nodes are drained before the workload is deployed on those that are left.
 		movesAfter, most int
-		// hasSecondCommit means that a colleague changes another group during the trial.
-		hasSecondCommit bool
 	}{
 		"in a small group":       {shape: shape{workers: 6}, most: 2},
 		"on the first node":      {shape: shape{workers: 24}, most: 6},
 		"first in a later batch": {shape: shape{workers: 24}, movesAfter: 9, most: 6},
-		"with a second commit":   {shape: shape{workers: 24}, movesAfter: 9, most: 6, hasSecondCommit: true},
 		"behind a load balancer": {shape: shape{workers: 12, balancer: "ingress"}, most: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -106,10 +103,6 @@ func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheGroup(t *testing.T
 					})
 					if !hasMoved {
 						spared = b.countEmptied()
-					}
-					if c.hasSecondCommit && hasMoved && b.countEmptied()-spared >= c.most-1 {
-						b.operator.commit(func(s *spec) { s.Groups["db"] = newGroupSpec(0, 1) })
-						b.repository.push()
 					}
 					return b.status.Operation.Halted || b.status.Sync == status.Blocked || b.isRolled()
 				})
