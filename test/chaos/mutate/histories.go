@@ -166,7 +166,7 @@ var watchPromises = []promise{
 	{
 		name:  "the watch keeps a success waiting for the health checks",
 		rule:  "success-check",
-		needs: `deny`,
+		needs: `deny=6`,
 		edits: []edit{never("actual/watch/balancers.go", "if b.Best > 0 {")},
 	},
 	{
