@@ -136,7 +136,7 @@ func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition 
 			return condition.Condition{}
 		}
 	}
-	if left >= needed {
+	if left >= needed || r.canSpareFailing(balancer, owed) {
 		return condition.Condition{}
 	}
 	if unconfirmed := r.checkZonesOf(balancer); unconfirmed.IsSet() && r.hasUnusedTarget(balancer) {
@@ -159,6 +159,37 @@ func (r request) hasUnusedTarget(balancer Balancer) bool {
 func mayRecover(balancer Balancer, owed Owed, id string) bool {
 	_, hasServed := slices.BinarySearch(owed[balancer.Ref].Served, id)
 	return hasServed && !balancer.FollowsPods() && isFailing(balancer.Targets[id])
+}
+
+// canSpareFailing reports whether only failing targets leave, and their group has enough others without them. Its old targets that
+// fail too count among those: if the failure passes they serve, and if it lasts, nothing is lost.
+//
+// Say both nodes of a group have stopped passing the check for good, and a revert surges by one. The load balancer is owed 2 targets,
+// and has 1 until an old node has made room for the next. If only healthy targets counted, neither could ever go.
+func (r request) canSpareFailing(balancer Balancer, owed Owed) bool {
+	group := r.Groups[r.group]
+	shrinks := group.Wanted < max(1, group.Size)
+
+	kept := 0
+	for id, worker := range r.Workers {
+		isHealthy := balancer.CountHealthy(id) > 0
+		switch {
+		case r.leaves[id] && isHealthy:
+			return false
+		case r.leaves[id], worker.Draining, worker.Group != r.group:
+			continue
+		case isHealthy, worker.IsOld && mayRecover(balancer, owed, id):
+			kept++
+		case worker.IsOld && isFailing(balancer.Targets[id]) && !shrinks:
+			kept++ // it has never served, but holds the place of a successor
+		}
+	}
+
+	// A group that shrinks launches no successors, so it cannot make up later for what other groups lack.
+	if shrinks {
+		return kept >= max(1, r.countOwed(balancer, owed)-group.MaxUnavailable)
+	}
+	return kept >= group.Size-group.MaxUnavailable
 }
 
 // isFailing reports whether a target is checked, and does not pass yet or any more.

@@ -820,3 +820,81 @@ func TestNoWorkerLeavesIfAutoScalingWouldThenEndAnother(t *testing.T) {
 		},
 	})
 }
+
+func TestFailingTargetsDoNotKeepEachOtherInService(t *testing.T) {
+	old := ready(nodes)
+	old.IsOld = true
+	draining := old
+	draining.Draining = true
+	oldGreen := ready(renamed)
+	oldGreen.IsOld = true
+	oneAtATime := sized(2)
+	oneAtATime.MaxUnavailable = 1
+
+	reverted := workers{"a": old, "b": old, "new": ready(nodes)}
+	afterSurge := targets{"a": unhealthy, "b": unhealthy, "new": healthy}
+	cases := []allowCase{
+		{name: "a revert has surged by one", workers: reverted, balancers: ofService(afterSurge)},
+		{name: "the other old node has never served", workers: reverted, balancers: ofService(afterSurge), served: []string{"a"}},
+		{
+			name:      "the successor fails too",
+			workers:   reverted,
+			balancers: ofService(targets{"a": unhealthy, "b": unhealthy, "new": unhealthy}),
+			served:    []string{"a", "b", "new"},
+			want:      condition.TargetsNeeded,
+		},
+		{
+			name:      "the successor stands in for another already",
+			workers:   workers{"a": old, "b": draining, "new": ready(nodes), "newer": ready(nodes)},
+			balancers: ofService(targets{"a": unhealthy, "b": unhealthy, "new": healthy, "newer": unhealthy}),
+			want:      condition.TargetsNeeded,
+		},
+		{
+			name:      "a healthy target does not count on a failing one",
+			workers:   reverted,
+			balancers: ofService(targets{"a": healthy, "b": unhealthy, "new": healthy}),
+			want:      condition.TargetsNeeded,
+		},
+		{
+			name:      "without a surge, and while another group fails too",
+			groups:    groups{nodes: oneAtATime, batch: sized(2)},
+			workers:   workers{"a": old, "b": old, "x": ready(batch), "y": ready(batch)},
+			balancers: ofService(targets{"a": unhealthy, "b": unhealthy, "x": unhealthy, "y": unhealthy}),
+			owed:      4,
+		},
+		{
+			name:      "the revert also shrinks the group",
+			groups:    groups{nodes: sized(2).shrinkingTo(1)},
+			workers:   workers{"a": old, "b": old},
+			balancers: ofService(targets{"a": unhealthy, "b": unhealthy}),
+		},
+		{
+			name:      "a deleted group does not count on the failing targets of its successor",
+			groups:    groups{nodes: sized(2).shrinkingTo(0), renamed: sized(2)},
+			workers:   workers{"a": old, "b": old, "x": oldGreen, "y": oldGreen},
+			balancers: ofService(targets{"a": unhealthy, "b": healthy, "x": unhealthy, "y": unhealthy}),
+			served:    []string{"a", "b", "x", "y"},
+			want:      condition.TargetsNeeded,
+		},
+		{
+			name:      "nor on one of its own that has never served",
+			groups:    groups{nodes: sized(2).shrinkingTo(0), renamed: sized(1)},
+			workers:   workers{"a": old, "b": old, "x": ready(renamed)},
+			balancers: ofService(targets{"a": unhealthy, "b": unhealthy, "x": unhealthy}),
+			served:    []string{"a"},
+			want:      condition.TargetsNeeded,
+		},
+	}
+
+	for i, c := range cases {
+		if c.groups == nil {
+			c.groups = groups{nodes: sized(2)}
+		}
+		if c.served == nil {
+			c.served = []string{"a", "b"}
+		}
+		c.owed, c.leaving = max(2, c.owed), []string{"a"}
+		cases[i] = c
+	}
+	runAllowCases(t, cases)
+}

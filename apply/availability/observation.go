@@ -50,6 +50,8 @@ type Worker struct {
 	Cordoned, Draining bool
 	// Detached is set if it has left its Auto Scaling group. Protected is set if Auto Scaling cannot choose it for termination.
 	Detached, Protected bool
+	// IsOld is set if the plan or a rollback replaces or removes it.
+	IsOld bool
 }
 
 // IsAvailable reports whether the worker can take pods.
@@ -134,6 +136,7 @@ func observeWorker(in input.Cluster, instance topology.Instance) Worker {
 		Zone:      instance.Zone,
 		Detached:  !instance.Detached.IsZero(),
 		Protected: instance.Protected || !instance.InService(),
+		IsOld:     in.Dispositions[instance.ID].IsOld() || (in.IsRolledBack(instance.Owner()) && in.IsFromAttempt(instance)),
 	}
 	worker.Ready = instance.InService() || (worker.Detached && instance.State == "running")
 
