@@ -234,7 +234,7 @@ func (e *executor) describeWorkers(remove action.RemoveWorkers, batch rollout.Wo
 }
 
 // workerVerbs is the order in which the actions for a group's workers are executed. The first ones launch successors, which takes longest.
-var workerVerbs = []node.Verb{node.Terminate, node.MakeRoom, node.Release, node.Cordon, node.Deregister, node.Drain}
+var workerVerbs = []node.Verb{node.Terminate, node.MakeRoom, node.Release, node.Restart, node.Cordon, node.Deregister, node.Drain, node.Register}
 
 // advanceWorkers executes the actions of the workers until each of them waits. Those with the same verb do so in parallel.
 func (e *executor) advanceWorkers(ctx context.Context, workers []*node.Worker) error {

@@ -275,7 +275,7 @@ func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node
 	r := c.remover
 	r.keepCordoned.add(node.Instance)
 
-	progress, err := r.drainNode(ctx, group, node, kube.KeptPods{})
+	progress, err := r.drainNode(ctx, group, node, kubeclient.DrainOptions{})
 	if err != nil {
 		return kubeclient.Progress{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -29,7 +30,7 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live ac
 			continue
 		}
 
-		progress, err := r.drainNode(ctx, group, node, kube.KeptPods{})
+		progress, err := r.drainNode(ctx, group, node, kubeclient.DrainOptions{})
 		if err != nil {
 			return fmt.Errorf("finish the drain of %s: %w", instance.ID, err)
 		}

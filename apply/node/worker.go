@@ -35,6 +35,8 @@ type Worker struct {
 	Now      time.Time
 	// Targets has its registrations with load balancers.
 	Targets []Target
+	// IsDeregistered is set if a load balancer of its group does not have it.
+	IsDeregistered bool
 
 	// InRollout is set if it makes way for a node of another template.
 	InRollout bool
@@ -78,10 +80,12 @@ type Target struct {
 	State actual.TargetState
 }
 
-// The verbs that only workers have. They also use [Deregister], [Drain], [Terminate] and [Release].
+// The verbs that only workers have. They also use [Deregister], [Register], [Drain], [Terminate] and [Release].
 const (
 	// Cordon keeps new pods off the node, and tells the controllers of Services to deregister it.
 	Cordon Verb = "cordon"
+	// Restart begins a stuck drain anew, so that the node's connections have their full time to leave it again.
+	Restart Verb = "restart the drain of"
 	// MakeRoom detaches an empty instance, so that its group launches the successor before the termination.
 	MakeRoom Verb = "make room"
 )
@@ -105,12 +109,41 @@ func (w Worker) Next() Decision {
 		return Decision{Verb: Terminate}
 	case w.Node.Draining.IsZero() || w.Node.Schedulable:
 		return Decision{Verb: Cordon} // first, because that is how a later reconcile finds the node to register it again
-	case slices.ContainsFunc(w.Targets, Target.needsDeregistration):
+	case w.isRegistered() && w.servesWhileStuck():
+		return w.nextForStuckDrain()
+	case w.isRegistered():
 		return Decision{Verb: Deregister}
 	case !w.Node.IsEmpty():
 		return w.nextToDrain()
 	}
 	return w.nextToTerminate()
+}
+
+// servesWhileStuck reports whether the drain has stalled, will never be forced, and is of a node that can answer requests.
+//
+// Say a budget refuses the eviction of an ingress pod for a weekend. Outside its load balancer, the very pod that the budget protects
+// would get no request for all that time.
+func (w Worker) servesWhileStuck() bool {
+	hasStoodStill := !w.Node.IsEmpty() && hasDrainedFor(w.Node, w.LastAdvance+w.Settings.RecoveryLimit(), w.Now)
+	return hasStoodStill && w.Node.Ready && w.Settings.ForceAfter == 0
+}
+
+// nextForStuckDrain returns the next action for such a node while it is registered. It leaves its load balancers again only once a dry
+// run shows that its drain can continue.
+func (w Worker) nextForStuckDrain() Decision {
+	if w.Drained && !w.isStuck() {
+		return Decision{Verb: Restart}
+	}
+	return w.nextToDrain()
+}
+
+// isStuck reports whether this reconcile's step of a stalled drain has found pods, and none that could go.
+func (w Worker) isStuck() bool {
+	return w.Drained && w.HasStalled() && !w.Progress.IsDrained() && w.Progress.Evicted == 0
+}
+
+func (w Worker) isRegistered() bool {
+	return slices.ContainsFunc(w.Targets, Target.needsDeregistration)
 }
 
 // nextToDrain returns the next action for a cordoned node that may still have pods.
@@ -143,7 +176,11 @@ func (w Worker) nextToDrain() Decision {
 	case progress.IsDrained():
 		return Decision{Wait: w.describePostDrainDelay(progress.DrainedAt, w.Now.Add(postDrainDelay))}
 	}
+	return w.nextForRemainingPods(progress)
+}
 
+// nextForRemainingPods returns the next action for a node whose drain cannot finish in this reconcile.
+func (w Worker) nextForRemainingPods(progress kubeclient.Progress) Decision {
 	isStalled := w.HasStalled()
 	if isStalled {
 		progress = flagOverdue(progress, w.Node, w.Settings)
@@ -155,8 +192,11 @@ func (w Worker) nextToDrain() Decision {
 	isBlocked := progress.BlockedForever || (isRefused && isStalled) || (keepsPods && w.NeedsFixFirst)
 	letsOthersGoFirst := w.MayPostpone && isBlocked
 	isStuckInPause := w.Paused && progress.IsStuck()
-	if letsOthersGoFirst || isStuckInPause {
+	switch {
+	case letsOthersGoFirst, isStuckInPause:
 		return Decision{Verb: Release}
+	case w.IsDeregistered && progress.Overdue && w.servesWhileStuck() && w.isStuck():
+		return Decision{Verb: Register}
 	}
 	return Decision{Wait: condition.First(w.KeptFor, progress.WaitCondition(w.ID, w.Zone))}
 }

@@ -495,3 +495,36 @@ func TestWhatEndsAWorkersMoves(t *testing.T) {
 		},
 	})
 }
+
+func TestAWorkerServesWhileItsDrainIsStuck(t *testing.T) {
+	const stalled = topology.DefaultReadyWithin
+
+	refused := kubeclient.Progress{Blocked: []kubeclient.BlockedPod{{Pod: "shop/web"}}}
+	lingering := kubeclient.Progress{Terminating: []string{"shop/web"}, Lingering: []string{"shop/web"}}
+	moving := kubeclient.Progress{Blocked: refused.Blocked, Terminating: []string{"shop/queue"}, Evicted: 1}
+	deregistered := func(w *Worker) { w.IsDeregistered = true }
+	registered := groupTarget(actual.TargetHealthy)
+
+	runWorkerCases(t, []workerCase{
+		{name: "a budget refuses for ready-within", worker: drainingFor(stalled, refused), change: deregistered, want: Register},
+		{name: "a pod outlasts its grace period", worker: drainingFor(stalled, lingering), change: deregistered, want: Register},
+		{name: "not before that", worker: drainingFor(stalled-time.Second, refused), change: deregistered, wantWait: condition.InstanceDraining},
+		{name: "not while a pod leaves", worker: drainingFor(stalled, moving), change: deregistered, wantWait: condition.DrainOverdue},
+		{
+			name:     "not if the drain will be forced",
+			worker:   drainingFor(stalled, refused),
+			change:   func(w *Worker) { w.IsDeregistered, w.Settings.ForceAfter = true, time.Hour },
+			wantWait: condition.InstanceDraining,
+		},
+		{
+			name:     "not if the node is not Ready",
+			worker:   drainingFor(stalled, refused),
+			change:   func(w *Worker) { w.IsDeregistered, w.Node.Ready = true, false },
+			wantWait: condition.DrainOverdue,
+		},
+		{name: "a dry run decides whether it stays registered", worker: cordonedFor(stalled), targets: registered, want: Drain},
+		{name: "it stays while the budget refuses", worker: drainingFor(stalled, refused), targets: registered, wantWait: condition.DrainOverdue},
+		{name: "the drain begins anew once a pod can go", worker: drainingFor(stalled, moving), targets: registered, want: Restart},
+		{name: "or once an operator has deleted the pod", worker: drainingFor(stalled, kubeclient.Progress{}), targets: registered, want: Restart},
+	})
+}

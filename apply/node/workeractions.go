@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
@@ -40,6 +41,8 @@ func (r *Remover) NewWorker(instance topology.Instance) *Worker {
 		state, isTarget := balancer.Targets[instance.ID]
 		if (isTarget || balancer.Err != nil) && balancer.MayTarget(instance.Owner()) {
 			w.Targets = append(w.Targets, Target{Balancer: balancer, State: state})
+		} else if slices.Contains(balancer.Groups, instance.Owner()) {
+			w.IsDeregistered = true
 		}
 	}
 	return w
@@ -53,8 +56,14 @@ func (r *Remover) ExecuteAll(ctx context.Context, verb Verb, workers []*Worker) 
 		case Cordon:
 			w.Node, err = r.cfg.Kubernetes.Cordon(ctx, w.Node)
 			return err
+		case Restart:
+			w.Node.Draining, w.Drained, w.Progress = time.Time{}, false, kubeclient.Progress{}
+			return nil // the next cordon records the time
 		case Deregister:
 			return r.deregisterWorker(ctx, w)
+		case Register:
+			w.IsDeregistered = false
+			return r.registerWorker(ctx, w.Instance)
 		case Drain:
 			return r.drainWorker(ctx, w)
 		case MakeRoom:
@@ -103,11 +112,11 @@ func (r *Remover) deregisterWorker(ctx context.Context, w *Worker) error {
 	return nil
 }
 
-// drainWorker evicts the pods that may leave now.
+// drainWorker evicts the pods that may leave now. For a worker that is still in a load balancer of its group, that is a dry run.
 func (r *Remover) drainWorker(ctx context.Context, w *Worker) (err error) {
 	w.Drained = true
-	w.Progress, err = r.drainNode(ctx, w.Owner(), w.Node, w.Keep)
-	if err != nil || !w.Progress.IsDrained() || !w.Node.Ready {
+	w.Progress, err = r.drainNode(ctx, w.Owner(), w.Node, kubeclient.DrainOptions{Keep: w.Keep, DryRun: w.isRegistered()})
+	if err != nil || !w.Progress.IsDrained() || !w.Node.Ready || w.isRegistered() {
 		return err
 	}
 
@@ -115,15 +124,12 @@ func (r *Remover) drainWorker(ctx context.Context, w *Worker) (err error) {
 	return err
 }
 
-// drainNode advances the drain of a node of any role, and returns what is left.
-func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep kube.KeptPods) (kubeclient.Progress, error) {
-	settings := r.in.Rolling[group]
-	return r.cfg.Kubernetes.Drain(ctx, node, kubeclient.DrainOptions{
-		Unmanaged:  settings.Unmanaged,
-		ForceAfter: settings.ForceAfter,
-		Keep:       keep,
-		Cache:      &r.drainCache,
-	})
+// drainNode advances the drain of a node of any role, and returns what is left. It adds the group's settings to the options.
+func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, options kubeclient.DrainOptions) (kubeclient.Progress, error) {
+	options.Unmanaged = r.in.Rolling[group].Unmanaged
+	options.ForceAfter = r.in.Rolling[group].ForceAfter
+	options.Cache = &r.drainCache
+	return r.cfg.Kubernetes.Drain(ctx, node, options)
 }
 
 // detachWorker takes a worker out of its group, which then launches the successor. The tag comes first: without it, the instance would

@@ -30,6 +30,8 @@ type DrainOptions struct {
 	ForceAfter time.Duration
 	// Keep has the pods that only a forced drain evicts now.
 	Keep kube.KeptPods
+	// DryRun evicts nothing. The progress is the one that the step would have had.
+	DryRun bool
 	// Cache is shared with the other drains of the reconcile. It may be nil.
 	Cache *DrainCache
 }

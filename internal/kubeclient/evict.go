@@ -37,6 +37,7 @@ func (c Cluster) evictPods(ctx context.Context, node kube.Node, pods []corev1.Po
 			}
 			if blocked == nil {
 				progress.Terminating = append(progress.Terminating, name)
+				progress.Evicted++
 				continue
 			}
 
@@ -90,12 +91,17 @@ func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOpti
 		return &BlockedPod{Pod: name, Reason: unmanagedReason + "; " + remedy}, nil
 	}
 
+	var deletion metav1.DeleteOptions
+	if options.DryRun {
+		deletion.DryRun = []string{metav1.DryRunAll}
+	}
+
 	if options.DisableEviction {
-		err := c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{})
+		err := c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, deletion)
 		return nil, ignoreNotFound(err, "delete pod "+name)
 	}
 
-	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, DeleteOptions: &deletion}
 	err := c.api.PolicyV1().Evictions(pod.Namespace).Evict(ctx, eviction)
 	switch {
 	case apierrors.IsTooManyRequests(err), apierrors.IsConflict(err): // concurrent evictions compete for the status of a budget

@@ -15,6 +15,8 @@ import (
 type Progress struct {
 	// Terminating lists the terminating pods, as NAMESPACE/NAME.
 	Terminating []string
+	// Evicted counts those of them that this step has evicted.
+	Evicted int
 	// Lingering lists those of them whose grace period is over.
 	Lingering []string
 	// GraceEnds is when the last grace period ends, of the pods that were terminating already.

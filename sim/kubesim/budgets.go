@@ -96,8 +96,12 @@ func (c *Cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.Pod
 	return budget
 }
 
-// evictPod deletes a pod unless a budget forbids it.
+// evictPod deletes a pod unless a budget forbids it, or the eviction is a dry run.
 func (c *Cluster) evictPod(r request) (runtime.Object, *apierrors.StatusError) {
+	var eviction policyv1.Eviction
+	if err := r.decode(&eviction); err != nil && len(r.body) > 0 {
+		return nil, apierrors.NewBadRequest(err.Error())
+	}
 	if c.restartController(r.key()) {
 		return newSuccess(), nil
 	}
@@ -117,6 +121,10 @@ func (c *Cluster) evictPod(r request) (runtime.Object, *apierrors.StatusError) {
 			return nil, blocked
 		}
 	}
+	if eviction.DeleteOptions != nil && len(eviction.DeleteOptions.DryRun) > 0 {
+		return newSuccess(), nil
+	}
+
 	_, err := c.deletePod(r)
 	return newSuccess(), err
 }
