@@ -70,8 +70,8 @@ type Validation struct {
 	Workload     string
 	HasRecovered bool
 
-	// Superseded has the IDs of the workers that the commit reverts or fixes, and Failed those of the old workers
-	// that are down. HasFailingTemplate is set if the latter point to their launch template.
+	// Superseded has the IDs of the workers that the commit reverts or fixes, or that other steps wait for, and Failed those of the
+	// old workers that are down. HasFailingTemplate is set if the latter point to their launch template.
 	Superseded, Failed []string
 	HasFailingTemplate bool
 }

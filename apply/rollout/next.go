@@ -89,7 +89,7 @@ func Next(in Input, state *State, step order.Step) action.Decision {
 	case in.Turn.Scope == ScopeDeadNode:
 		return replaceDeadNode(in, group)
 	case in.Turn.Scope == ScopeFix:
-		return fixWorkers(in, change, group)
+		return fixWorkers(in, state, change, group)
 	case change.Effect == diff.Roll && group.Role == topology.ControlPlane:
 		return rollControlPlane(in, change, group)
 	case change.Effect == diff.Roll:

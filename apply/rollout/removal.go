@@ -197,6 +197,52 @@ func (r *Removals) CheckLastBatch() condition.Condition {
 	return condition.Condition{}
 }
 
+// holdsUpRemoval reports whether the plan replaces or removes an instance, and a pod that the removal waits for crashes on it. Such an
+// instance goes first.
+//
+// Say a commit reverts a template on which a workload crashes, and also shrinks a group. A pod that was evicted to a node of that
+// template runs again only once the node is drained, and that drain would wait for the pod, or for the end of the scale-down.
+func (a *assessment) holdsUpRemoval(id string) bool {
+	if !a.in.Dispositions[id].IsOld() {
+		return false
+	}
+
+	crashesHere := func(pod kube.Pod) bool { return pod.IsCrashing() && pod.Node == a.node(id).Name }
+	isStrandedHere := func(workload string) bool {
+		return slices.ContainsFunc(a.ledger.Workloads[workload].Failing, crashesHere) &&
+			a.ledger.IsShort(workload, a.record.Workloads[workload].ReadyAtRemoval)
+	}
+	for _, drain := range a.record.Removal.Drains {
+		if slices.ContainsFunc(drain.Workloads, isStrandedHere) {
+			return true
+		}
+	}
+	return isStrandedHere(a.record.Removal.Halt.Workload)
+}
+
+// listHoldingUpRemoval returns the IDs of a group's workers that hold up the removal. A replacement that has begun is finished too, or
+// its node would return to service, and attract the pod again.
+func (a *assessment) listHoldingUpRemoval(group trackedGroup) (ids []string) {
+	if len(a.record.Removal.Drains) == 0 && a.record.Removal.Halt.Workload == "" {
+		return nil
+	}
+
+	for _, instance := range a.listOldWorkers(group.Ref) {
+		isBeingReplaced := a.in.Dispositions[instance.ID] == groupstatus.Replace && a.isDraining(instance.ID)
+		if isBeingReplaced || a.holdsUpRemoval(instance.ID) {
+			ids = append(ids, instance.ID)
+		}
+	}
+	return ids
+}
+
+// restartLimits gives the evicted pods their full time to run again.
+func (r Removal) restartLimits() {
+	for _, drain := range r.Drains {
+		drain.FailingSince = time.Time{}
+	}
+}
+
 // CheckEvictedPods returns the zero condition if the pods of one drained node run again.
 func (r *Removals) CheckEvictedPods(id string) condition.Condition {
 	drain := r.record.Removal.Drains[id]
@@ -208,8 +254,8 @@ func (r *Removals) CheckEvictedPods(id string) condition.Condition {
 	case r.unknown.IsSet():
 		return r.unknown
 	case stranded:
-		until := drain.FailingSince.Add(drain.Limit)
-		return condition.Of(condition.HealthPending, "why", problem.Text).WithPeriod(drain.FailingSince, until)
+		since := cmp.Or(drain.FailingSince, r.in.At)
+		return condition.Of(condition.HealthPending, "why", problem.Text).WithPeriod(since, since.Add(drain.Limit))
 	case drain.Successes < requiredSuccesses:
 		return condition.Of(condition.Validating,
 			"what", "each workload evicted from instance "+id,

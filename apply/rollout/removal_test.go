@@ -5,9 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/topology"
 )
 
 // newScaleDown returns a rollout that removes group a. Node i-a1 runs the only pod of the Deployment web.
@@ -117,5 +120,95 @@ func TestCheckLastBatch(t *testing.T) {
 				t.Errorf("CheckLastBatch() = %q (%s), want %q", got.MessageID, got, c.want)
 			}
 		})
+	}
+}
+
+func TestAScaleDownDrainsTheNodeOnWhichAnEvictedPodCrashes(t *testing.T) {
+	for name, c := range map[string]struct {
+		node, state           string
+		batchSize             int
+		wantStart, wantReturn []string
+	}{
+		"it crashes on a node that goes anyway": {node: "i-a2", state: "CrashLoopBackOff", batchSize: 2, wantStart: []string{"i-a2"}},
+		"the first drain fills the batch":       {node: "i-a2", state: "CrashLoopBackOff", batchSize: 1, wantReturn: []string{"i-a1"}},
+		"it is only starting there":             {node: "i-a2", state: "ContainerCreating", batchSize: 2},
+		"it crashes on a node that stays":       {node: "i-b1", state: "CrashLoopBackOff", batchSize: 2},
+	} {
+		r := newScaleDown(t)
+		r.in.Rolling = map[topology.Ref]topology.RollingUpdate{groupA: {MaxUnavailable: topology.Count{N: c.batchSize}}}
+		for i := range r.in.Instances {
+			r.in.Instances[i].Lifecycle, r.in.Instances[i].Healthy = "InService", true
+		}
+		r.drainTo(c.node)
+		r.setPodState(c.state, "web")
+		r.reconcile(1)
+
+		remove := action.RemoveWorkers{Group: topology.AutoScalingGroup{Name: groupA.Name}, Reason: action.ForScaleDown, Instances: []string{"i-a1", "i-a2"}}
+		got := r.SelectWorkers(r.in, remove)
+		if !slices.Equal(got.Start, c.wantStart) || !slices.Equal(got.Return, c.wantReturn) {
+			t.Errorf("%s: %v start and %v return (%s), want %v and %v", name, got.Start, got.Return, got.Wait, c.wantStart, c.wantReturn)
+		}
+	}
+}
+
+func TestAnOldNodeThatHoldsUpARemovalIsReplacedOutOfTurn(t *testing.T) {
+	for name, c := range map[string]struct {
+		fate     groupstatus.Disposition
+		state    string
+		isHalted bool
+		want     []string
+	}{
+		"the pod crashes on an old node": {fate: groupstatus.Replace, state: "CrashLoopBackOff", want: []string{"i-b1"}},
+		"the removal has halted for it":  {fate: groupstatus.Replace, state: "CrashLoopBackOff", isHalted: true, want: []string{"i-b1"}},
+		"the node stays":                 {fate: groupstatus.Keep, state: "CrashLoopBackOff"},
+		"the pod is only starting":       {fate: groupstatus.Replace, state: "ContainerCreating"},
+	} {
+		r := newScaleDown(t)
+		r.setFate(c.fate, "i-b1")
+		r.drainTo("i-b1")
+		r.setPodState(c.state, "web")
+		r.reconcile(2)
+		if c.isHalted {
+			r.reconcile(10)
+		}
+
+		got := r.seen.validateGroup(r.plan.groups[0]).Superseded
+		if isHalted := r.Removals.Halt().IsSet(); !slices.Equal(got, c.want) || isHalted != c.isHalted {
+			t.Errorf("%s: %v go first, and halted is %t; want %v and %t", name, got, isHalted, c.want, c.isHalted)
+		}
+	}
+}
+
+func TestTheDrainOfSuchANodeRestartsTheLimitOfTheRemoval(t *testing.T) {
+	for id, wantHalt := range map[string]bool{"i-b1": false, "i-b2": true} {
+		r := newScaleDown(t)
+		r.setFate(groupstatus.Replace, "i-b1", "i-b2")
+		r.drainTo("i-b1")
+		r.setPodState("CrashLoopBackOff", "web")
+		r.reconcile(8)
+
+		r.RecordWorkerDrain(r.in, action.RemoveWorkers{Reason: action.ForRollout}, r.in.Kubernetes.Nodes.ByInstance[id])
+		r.save()
+		r.reconcile(8)
+		if got := r.Removals.Halt().IsSet(); got != wantHalt {
+			t.Errorf("after the drain of %s, halted is %t, want %t", id, got, wantHalt)
+		}
+	}
+}
+
+func TestAHaltedScaleDownHoldsNoFix(t *testing.T) {
+	group := topology.AutoScalingGroup{Name: groupA.Name}
+	change := diff.Change{Ref: groupA, Old: []diff.OldInstance{{Instance: topology.Instance{ID: "i-a1"}, Surplus: true}}}
+
+	for isHalted, want := range map[bool]action.RemovalReason{false: action.ForScaleDown, true: action.ForRollout} {
+		r := newScaleDown(t)
+		if isHalted {
+			r.haltRemoval()
+		}
+
+		decision := fixWorkers(Input{Turn: Turn{Scope: ScopeFix, Instances: []string{"i-a1", "i-a2"}}}, r.State, change, group)
+		if got := decision.Actions[len(decision.Actions)-1].(action.RemoveWorkers).Reason; got != want {
+			t.Errorf("halted is %t: the workers go for a %v, want a %v", isHalted, got, want)
+		}
 	}
 }

@@ -47,10 +47,20 @@ func rollWorkers(in Input, state *State, change diff.Change, group topology.Auto
 }
 
 // fixWorkers is like rollWorkers for the instances of [ScopeFix].
-func fixWorkers(in Input, change diff.Change, group topology.AutoScalingGroup) action.Decision {
+func fixWorkers(in Input, state *State, change diff.Change, group topology.AutoScalingGroup) action.Decision {
+	fix := removeOld(change, group, in.Turn.Instances, condition.Condition{})
+
+	// A fix does not wait for a halted scale-down, once the nodes of that are back in service. Its workers get successors.
+	isYetToReturn := func(old diff.OldInstance) bool {
+		return !slices.Contains(in.Turn.Instances, old.ID) && !in.Kubernetes.Nodes.ByInstance[old.ID].Draining.IsZero()
+	}
+	if state.Removals.Halt().IsSet() && !slices.ContainsFunc(change.Surplus(), isYetToReturn) {
+		fix.Reason, fix.Instances = action.ForRollout, in.Turn.Instances
+	}
+
 	return action.Wait(condition.First(in.admit(admission.Fix, change), in.PauseCheck)).
 		Then(prepareGroup(in, group)).
-		Then(action.Do(removeOld(change, group, in.Turn.Instances, condition.Condition{}))).
+		Then(action.Do(fix)).
 		ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers have been removed"))
 }
 

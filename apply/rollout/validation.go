@@ -228,7 +228,10 @@ func (a *assessment) validateGroup(group trackedGroup) input.Validation {
 	}
 
 	if group.Role == topology.Worker && !group.Halted && !a.unknown.IsSet() {
-		validation.Superseded = a.listSupersededWorkers(group)
+		validation.Superseded = a.listHoldingUpRemoval(group)
+		if len(validation.Superseded) == 0 {
+			validation.Superseded = a.listSupersededWorkers(group)
+		}
 		if len(validation.Superseded) == 0 {
 			validation.Superseded = a.listBlockingWorkers(group)
 		}

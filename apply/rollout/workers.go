@@ -80,7 +80,7 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 		if halt := s.Removals.Halt(); halt.IsSet() {
 			return WorkerBatch{Batch: pace.Batch{Wait: halt}}
 		}
-		batch.Batch = pace.Retire(group)
+		batch.Batch = s.retireSurplus(group)
 	case action.ForRepair:
 		group.Settings = topology.RollingUpdate{MaxUnavailable: topology.Count{N: len(group.Instances)}}
 		batch.Batch = pace.Retire(group)
@@ -104,6 +104,25 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 		if wait := s.checkSurge(in, remove); wait.IsSet() {
 			batch.Surge = 0
 			batch.Wait = wait
+		}
+	}
+	return batch
+}
+
+// retireSurplus returns the next batch of a scale-down. If the drains in progress leave no room for the node on which their pod crashes,
+// one of them makes way: its budget may allow no eviction until that pod runs.
+func (s *State) retireSurplus(group pace.Group) pace.Batch {
+	batch := pace.Retire(group)
+	mustGoFirst := func(instance pace.Instance) bool {
+		return instance.Old && !instance.Draining && s.seen.holdsUpRemoval(instance.ID)
+	}
+	if !slices.ContainsFunc(group.Instances, mustGoFirst) || len(batch.Start) > 0 {
+		return batch
+	}
+
+	for _, id := range batch.Continue {
+		if instance := findInstance(group, id); instance.Ready && !instance.Empty && !instance.HasFailingPod {
+			batch.Return = []string{id}
 		}
 	}
 	return batch
@@ -213,7 +232,7 @@ func (s *State) checkDrainStart(in input.Cluster, remove action.RemoveWorkers, i
 
 	// Any other removal may be the cure for an unhealthy cluster, so it waits only for the pods that it has evicted itself. A node that
 	// is not Ready runs nothing that could be lost.
-	if !in.Kubernetes.Nodes.ByInstance[instance.ID].Ready {
+	if !in.Kubernetes.Nodes.ByInstance[instance.ID].Ready || s.seen.holdsUpRemoval(instance.ID) {
 		return condition.Condition{}
 	}
 	if wait := s.Removals.CheckLastBatch(); wait.IsSet() || remove.Reason != action.ForScaleDown {
@@ -248,6 +267,10 @@ func (s *State) ExplainStall(in input.Cluster, group topology.Ref, id string) co
 
 // RecordWorkerDrain records what runs on a node whose drain is about to begin.
 func (s *State) RecordWorkerDrain(in input.Cluster, remove action.RemoveWorkers, node kube.Node) {
+	if s.seen.holdsUpRemoval(node.Instance) {
+		s.Record.Removal.restartLimits() // the pod only now gets the chance to run elsewhere
+	}
+
 	switch {
 	case remove.Reason == action.ForRollout && node.Name != "":
 		s.RecordDrain(node.Instance)
