@@ -41,10 +41,11 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 		limit = max(limit, group.Parallel)
 	}
 
+	isAwaited := e.holdsUpRemoval(id)
 	busy := map[string]bool{}
 	for other, instance := range e.instances {
-		// An empty node no longer counts, unless it has no successor. Its pods may then have to return to it.
-		counts := e.runsPods(other) || e.in.Dispositions[other] == groupstatus.Remove
+		// An empty node no longer counts, unless it has no successor. Its pods may then have to return to it, or wait for this drain.
+		counts := e.runsPods(other) || (e.in.Dispositions[other] == groupstatus.Remove && !isAwaited)
 		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other) && counts
 		if e.claimed[other] || drainsReadyWorker {
 			busy[instance.Owner().Name] = true

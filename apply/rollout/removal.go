@@ -236,10 +236,15 @@ func (a *assessment) listHoldingUpRemoval(group trackedGroup) (ids []string) {
 	return ids
 }
 
-// restartLimits gives the evicted pods their full time to run again.
-func (r Removal) restartLimits() {
-	for _, drain := range r.Drains {
+// retryWithout gives the evicted pods their full time to run again, because the drain of an instance that held them up begins. Only a
+// replacement ends a halt. A surplus node may return to service, and would end the next halt too.
+func (r *Removals) retryWithout(id string) {
+	removal := &r.record.Removal
+	for _, drain := range removal.Drains {
 		drain.FailingSince = time.Time{}
+	}
+	if r.in.Dispositions[id] == groupstatus.Replace && !r.acceptsPendingPods() {
+		removal.Halt = RemovalHalt{}
 	}
 }
 

@@ -179,19 +179,32 @@ func TestAnOldNodeThatHoldsUpARemovalIsReplacedOutOfTurn(t *testing.T) {
 	}
 }
 
-func TestTheDrainOfSuchANodeRestartsTheLimitOfTheRemoval(t *testing.T) {
-	for id, wantHalt := range map[string]bool{"i-b1": false, "i-b2": true} {
+func TestTheDrainOfSuchANodeGivesTheRemovalAnotherTry(t *testing.T) {
+	for name, c := range map[string]struct {
+		drained              string
+		after                int
+		wantBudget, wantHalt bool
+	}{
+		"before the halt":          {drained: "i-b1", after: 8, wantBudget: true},
+		"after the halt":           {drained: "i-b1", after: 12, wantBudget: true},
+		"the pod is not on it":     {drained: "i-b2", after: 8, wantHalt: true},
+		"the same, after the halt": {drained: "i-b2", after: 12, wantHalt: true},
+	} {
 		r := newScaleDown(t)
 		r.setFate(groupstatus.Replace, "i-b1", "i-b2")
 		r.drainTo("i-b1")
 		r.setPodState("CrashLoopBackOff", "web")
-		r.reconcile(8)
+		emptied := r.in.Kubernetes.Nodes.ByInstance["i-a1"]
+		emptied.DrainedAt = r.in.At
+		r.in.Kubernetes.Nodes.ByInstance["i-a1"] = emptied
+		r.reconcile(c.after)
 
-		r.RecordWorkerDrain(r.in, action.RemoveWorkers{Reason: action.ForRollout}, r.in.Kubernetes.Nodes.ByInstance[id])
+		hasBudget := !r.Evictions.ClaimBudget(c.drained).IsSet()
+		r.RecordWorkerDrain(r.in, action.RemoveWorkers{Reason: action.ForRollout}, r.in.Kubernetes.Nodes.ByInstance[c.drained])
 		r.save()
 		r.reconcile(8)
-		if got := r.Removals.Halt().IsSet(); got != wantHalt {
-			t.Errorf("after the drain of %s, halted is %t, want %t", id, got, wantHalt)
+		if isHalted := r.Removals.Halt().IsSet(); hasBudget != c.wantBudget || isHalted != c.wantHalt {
+			t.Errorf("%s: it may be drained: %t, halted: %t; want %t and %t", name, hasBudget, isHalted, c.wantBudget, c.wantHalt)
 		}
 	}
 }

@@ -268,7 +268,7 @@ func (s *State) ExplainStall(in input.Cluster, group topology.Ref, id string) co
 // RecordWorkerDrain records what runs on a node whose drain is about to begin.
 func (s *State) RecordWorkerDrain(in input.Cluster, remove action.RemoveWorkers, node kube.Node) {
 	if s.seen.holdsUpRemoval(node.Instance) {
-		s.Record.Removal.restartLimits() // the pod only now gets the chance to run elsewhere
+		s.Removals.retryWithout(node.Instance)
 	}
 
 	switch {

@@ -20,7 +20,7 @@ func presubmitMutants() []mutant {
 		skip("the cluster's account in the audit log", test("sync", "^TestAnotherServiceFindsTheClustersAccountInGit$"),
 			"sync/source.go", "cluster string) (identity.Identity, error) {", "identity.Identity{}, nil"),
 		skip("draining a worker", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
-			"apply/node/workeractions.go", "keep kube.KeptPods) (kubeclient.Progress, error) {", "kubeclient.Progress{}, nil"),
+			"apply/node/workeractions.go", "options kubeclient.DrainOptions) (kubeclient.Progress, error) {", "kubeclient.Progress{}, nil"),
 		skip("the drain in the Kubernetes client", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
 			"internal/kubeclient/drain.go", "node kube.Node, options DrainOptions) (Progress, error) {", "Progress{}, nil"),
 		skip("evicting pods", test("internal/kubeclient", "^TestADrainEvictsThePodsThatKubectlWould$"),
