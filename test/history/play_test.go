@@ -141,6 +141,7 @@ func (p player) begin() {
 		clear(c.problems)
 		c.recordPermissions()
 		c.openLedger()
+		c.outcomes.forgetWrites()
 		for _, g := range c.groups {
 			g.disturbedAt = time.Time{}
 			g.scaledAt = time.Time{}
