@@ -95,7 +95,7 @@ var events = []event{
 	{name: "bad-label", values: anyGroups, weight: 3, opens: true, isFault: true, endedBy: "revert", play: editLabelsOf(addBadKey)},
 	badTargets("bad-target", 10, typeBadTarget),
 	badTargets("late-target", 4, typeLateTarget),
-	{name: "deny", values: []string{"0", "0", "6"}, takesMinutes: true, trait: anyBalancer, weight: 4, opens: true, isFault: true, endedBy: "allow", play: deny},
+	{name: "deny", values: []string{"0", "0", "6"}, trait: anyBalancer, weight: 4, opens: true, isFault: true, endedBy: "allow", play: deny},
 	{name: "allow", play: editSpec(func(s *spec) { s.Denies = false })},
 	{name: "bad-batch", trait: "batch", weight: 5, opens: true, isFault: true, endedBy: "revert", play: editSpec(breakBatch)},
 	{name: "typo", weight: 1, isFault: true, endedBy: "resume", play: editSpec(func(s *spec) { s.Typo = true })},
