@@ -26,6 +26,8 @@ var toleratedFailures = map[string]string{
 	`\.pollPause`:                       "the poll only wakes the cluster, whose reconcile reads the pause itself",
 	`\.readPause`:                       "the result matters only to a step that is about to start a disruption",
 	`\.CopyRolloutTime`:                 "the copy matters only if an older record is put back, and the next action writes it",
+	`\.(Save|Copy)Watch`:                "the process remembers the record, and its next reconcile writes it",
+	`\.LoadWatch`:                       "it shows as soon as the change would be a success",
 	`\.judgeCluster`:                    "the poll makes it, and holds the cluster; the status shows it one reconcile later",
 	`\.reviewStoppedWork`:               "it only adds warnings to the plan, and applying reads the same record again",
 	`\.save < .*(Evaluate|RecordDone)`:  "the next reconcile saves the drift history",

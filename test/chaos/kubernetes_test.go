@@ -228,7 +228,7 @@ func reconcileUntilConverged(t *testing.T, d *driver, k8s *kubetest.ControlPlane
 			t.Logf("%8s %s %s", time.Since(d.began).Round(time.Second), r.Report.State(), reason)
 		}
 		switch {
-		case r.Status.Converged:
+		case r.Status.Reconcile.Finished:
 			return
 		case r.Err != nil, r.Report.State() == apply.Failed, time.Now().After(deadline):
 			t.Fatalf("the rollout failed or timed out: error %v, last reason %q", r.Err, last)
