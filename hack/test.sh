@@ -24,6 +24,34 @@ stage() {
 	echo "== $name took $(duration $((SECONDS - started)))"
 }
 
+# The stages of make test-all, in their order.
+all_stages=(lint tables programs scenarios histories scripts race image)
+
+# hash_tree prints a hash of all files that Git does not ignore, as they are now. It prints nothing outside a clone.
+hash_tree() {
+	cp "$(git rev-parse --git-path index 2>/dev/null)" "$work/index" 2>/dev/null || return 0
+	GIT_INDEX_FILE=$work/index git add --all && GIT_INDEX_FILE=$work/index git write-tree
+}
+
+# resumable NAME COMMAND… runs a stage of make test-all, unless STAGE names only others, or it has passed with the same files.
+resumable() {
+	local name=$1 tree before
+	[[ -z ${STAGE:-} || " $STAGE " = *" $name "* ]] || return 0
+
+	tree=$(hash_tree)
+	if [ -n "$tree" ] && [ -e "bin/passed/$tree/$name" ]; then
+		echo "== $name has passed with these files; to run it again, delete bin/passed"
+		return
+	fi
+
+	# A file that is edited meanwhile may or may not have been tested.
+	before=$(wc -l <"$failures")
+	stage "$@"
+	if [ -n "$tree" ] && [ "$(wc -l <"$failures")" = "$before" ] && [ "$(hash_tree)" = "$tree" ]; then
+		mkdir -p "bin/passed/$tree" && touch "bin/passed/$tree/$name"
+	fi
+}
+
 # build TARGET… runs make as a stage, and ends the run if it fails.
 build() {
 	local before
@@ -57,8 +85,9 @@ check_format() {
 # packages_with REGEXP lists the packages whose tests match.
 packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname | sort -u; }
 
-# run_tests FLAG… runs the tests of all packages.
+# run_tests RUN FLAG… runs the tests of all packages. RUN is stage or resumable.
 run_tests() {
+	local run=$1 && shift
 	local clusters scenarios histories programs tables
 	scenarios=$(go list ./sync/reconcile)
 	histories=$(go list ./test/history)
@@ -68,22 +97,22 @@ run_tests() {
 
 	# Linking a package's tests takes up to five seconds, which is longer than most of them run. So make test lets go test skip those
 	# that have passed with the same code and files. It cannot see the files that a compiler, a shell or quorate reads for a test.
-	stage tables go_test "$@" "${test_flags[@]}" -timeout=20m "${tables[@]}"
-	stage "tables that run programs" go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "${programs[@]}"
+	$run tables go_test "$@" "${test_flags[@]}" -timeout=20m "${tables[@]}"
+	$run programs go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "${programs[@]}"
 
 	# Scenarios and histories each keep every core busy. Beside other packages, half of their time limit would go to waiting.
-	stage scenarios go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "$scenarios"
-	stage histories go_test "$@" "${test_flags[@]}" -timeout=20m "$histories"
+	$run scenarios go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "$scenarios"
+	$run histories go_test "$@" "${test_flags[@]}" -timeout=20m "$histories"
 
 	# Real etcd members run last, because CPU-bound tests would delay their heartbeats.
-	stage "scripts and etcd" go_test "$@" "${test_flags[@]}" -count=1 -timeout=50m "${clusters[@]}"
+	$run scripts go_test "$@" "${test_flags[@]}" -count=1 -timeout=50m "${clusters[@]}"
 }
 
 presubmit() {
 	local test_flags=(-short)
 	build build
 	stage gofmt check_format
-	run_tests
+	run_tests stage
 }
 
 # race runs the race detector on the packages whose state is shared between goroutines, and on one scenario, which creates a
@@ -94,13 +123,17 @@ race() {
 }
 
 all() {
-	local test_flags=(-count=1)
+	local test_flags=(-count=1) name
+	for name in ${STAGE:-}; do
+		[[ " ${all_stages[*]} " = *" $name "* ]] || { echo "make test-all has no stage $name, only: ${all_stages[*]}" >&2 && exit 2; }
+	done
+
 	hack/install-deps.sh
 	build integration-programs bin/static
-	stage lint make --no-print-directory lint
-	run_tests -tags=integration
-	stage "race detector" race
-	stage "container image" go_test -C=hack/image -count=1 ./...
+	resumable lint make --no-print-directory lint
+	run_tests resumable -tags=integration
+	resumable race race
+	resumable image go_test -C=hack/image -count=1 ./...
 	command -v moto_server >/dev/null || echo "NOT RUN: the comparison with moto; install it with: pip install 'moto[server]'"
 }
 

@@ -12,6 +12,10 @@ jobs:
   test-all:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [lint, tables, programs, scenarios, histories, scripts, race, image]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -19,7 +23,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           cache: test
-      - run: make test-all
+      - run: make test-all STAGE=${{ matrix.stage }}
 
   histories:
     runs-on: ubuntu-24.04
