@@ -149,6 +149,9 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 	}
 
 	seen.Workloads, seen.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
+	if req.Watched.LocalServices {
+		seen.LocalServices, seen.LocalServicesErr = o.Kubernetes.LocalServices(ctx)
+	}
 	if req.Addons {
 		seen.Addons, seen.AddonsUpdatedAt, seen.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
 	}

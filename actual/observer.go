@@ -74,6 +74,8 @@ type Watched struct {
 	Balancers []Balancer
 	// Workloads has the number of ready pods that each should have. Its namespace's pods are listed unless its controller reports as many.
 	Workloads map[string]int
+	// LocalServices reads [Kubernetes.LocalServices].
+	LocalServices bool
 }
 
 // AlwaysListPods stands for a number in [Watched.Workloads] if the controller's word is not enough.
@@ -103,7 +105,8 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 
 	reading.Wait()
 	seen.Balancers = seen.LocateTargets(seen.Balancers)
-	if len(seen.Balancers) > 0 && req.AllPods && nodes.AreKnown() {
+	seen.WatchedBalancers = seen.LocateTargets(seen.WatchedBalancers)
+	if len(seen.Balancers) > 0 && req.AllPods && nodes.AreKnown() && !req.Watched.LocalServices {
 		seen.Kubernetes.LocalServices, seen.Kubernetes.LocalServicesErr = o.Kubernetes.LocalServices(ctx)
 	}
 
@@ -132,7 +135,7 @@ func (o Observer) Refresh(ctx context.Context, last Observation, req Request) Ob
 		o.probeEtcd(ctx, &controlPlane)
 		seen.ControlPlane = &controlPlane
 		seen.Kubernetes = o.readWorkloads(ctx, controlPlane.KubeNodes, req)
-		seen.WatchedBalancers = o.readWatched(ctx, req, nil)
+		seen.WatchedBalancers = seen.LocateTargets(o.readWatched(ctx, req, nil))
 	}
 
 	seen.At = o.Now()

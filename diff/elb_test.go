@@ -135,7 +135,7 @@ func TestLoadBalancerMigrationNeedsDNSAndIsOneWay(t *testing.T) {
 		refused    string
 	}{
 		"by a newer one":            {[]topology.Resource{network, apiRecord(network.Ref())}, []topology.Resource{classic, apiRecord(classic.Ref())}, ""},
-		"without a name":            {[]topology.Resource{network}, []topology.Resource{classic}, "without DNS"},
+		"without a name":            {[]topology.Resource{network}, []topology.Resource{classic}, "without a hosted zone"},
 		"by an older one":           {[]topology.Resource{classic, apiRecord(classic.Ref())}, []topology.Resource{network, apiRecord(network.Ref())}, "keep api.loadBalancer.class: Network"},
 		"by nothing":                {[]topology.Resource{apiRecord(topology.Ref{})}, []topology.Resource{network, apiRecord(network.Ref())}, "would not resolve"},
 		"not at all, with bastions": {[]topology.Resource{difftest.With(network, func(l *topology.LoadBalancer) { l.Name = "bastion." + difftest.Cluster })}, []topology.Resource{difftest.With(classic, func(l *topology.ClassicELB) { l.Name = "bastion." + difftest.Cluster })}, ""},

@@ -23,6 +23,7 @@ type Balancer struct {
 	ID          string         `json:"id,omitempty"`
 	Groups      []topology.Ref `json:"groups,omitempty"`
 	TargetsPods bool           `json:"targetsPods,omitempty"`
+	Ports       []int          `json:"ports,omitempty"`
 	// NoticeTime is in nanoseconds.
 	NoticeTime time.Duration `json:"noticeTime,omitempty"`
 
@@ -42,52 +43,77 @@ type Balancer struct {
 
 func keyOf(balancer actual.Balancer) string { return string(balancer.Kind()) + "/" + balancer.Name() }
 
-// addBalancers begins to watch the load balancers that serve the cluster, and updates what the search has found out about the others.
+// addBalancers begins to watch the load balancers that the cluster has targets in, and updates what a search has found out about the
+// others. One without a healthy target counts too, because it may only be restarting.
 func (p *pass) addBalancers() {
 	for _, seen := range p.Balancers {
-		key := keyOf(seen)
-		b, isKnown := p.record.Balancers[key]
-
-		workloads := seen.Workloads
-		if !seen.TargetsPods {
-			workloads = p.Kubernetes.ListLocalWorkloads(seen)
-		}
-		isServed := slices.ContainsFunc(p.Instances, func(instance topology.Instance) bool { return seen.CountHealthy(instance.ID) > 0 })
-		mayBeServed := seen.Err != nil && seen.ID != "" && p.IsAboutToWrite
-		hasUnknownPods := seen.TargetsPods && len(workloads) == 0 && seen.Err == nil
-		if !isKnown && (!p.isOpen || hasUnknownPods || (!isServed && !mayBeServed)) {
-			continue
-		}
-
+		b, isKnown := p.record.Balancers[keyOf(seen)]
 		if !isKnown {
+			hasTarget := slices.ContainsFunc(p.Instances, func(instance topology.Instance) bool { return seen.Targets[instance.ID] != "" })
+			mayHaveTarget := seen.Err != nil && seen.ID != "" && p.IsAboutToWrite
+			if !p.isOpen || (!hasTarget && !mayHaveTarget) {
+				continue
+			}
 			b = Balancer{IsUnread: seen.Err != nil, FailedBefore: p.listUnhealthy(seen)}
 		}
+
 		if len(b.Groups) > 0 && len(seen.Groups) == 0 {
 			b.Serving = nil // it is detached
 		}
-		if len(b.Workloads) == 0 && len(workloads) > 0 && b.ShortSince.IsZero() {
-			b.Subject = Subject{}
+		if len(seen.Ports) > 0 {
+			b.Ports = seen.Ports
 		}
-
 		b.ID, b.Groups, b.TargetsPods = seen.ID, seen.Groups, seen.TargetsPods
 		b.NoticeTime = cmp.Or(seen.NoticeTime, b.NoticeTime)
-		b.Workloads = lists.Union(b.Workloads, workloads)
 		b.IsUnread = b.IsUnread && (seen.Err != nil || p.record.IsUnproven)
-		p.record.Balancers[key] = b
+		p.record.Balancers[keyOf(seen)] = b
+	}
 
-		for _, id := range workloads {
-			if w, isFollowed := p.record.Workloads[id]; !isFollowed {
-				p.record.Workloads[id] = p.pods.follow(id)
-			} else if p.hasLasted(id) {
-				p.record.Workloads[id] = p.pods.adoptRevisions(id, w)
-			}
+	for key, b := range p.record.Balancers {
+		if seen, isRead := p.findBalancer(b.ID); isRead {
+			p.record.Balancers[key] = p.followPods(b, seen)
 		}
 	}
 }
 
-// hasLasted reports whether a write follows, and all pods of a workload have run for a while. Their owner has then proven their revision.
-func (p *pass) hasLasted(id string) bool {
-	return p.IsAboutToWrite && lists.Every(p.pods.byWorkload[id], func(pod kube.Pod) bool { return p.At.Sub(pod.Created) > TrialTime })
+func (p *pass) findBalancer(id string) (_ actual.Balancer, isRead bool) {
+	all := slices.Concat(p.Balancers, p.WatchedBalancers)
+	if i := slices.IndexFunc(all, func(seen actual.Balancer) bool { return seen.ID == id }); i >= 0 {
+		return all[i], true
+	}
+	return actual.Balancer{}, false
+}
+
+// followPods returns a load balancer with the workloads that are behind it now, and follows those.
+func (p *pass) followPods(b Balancer, seen actual.Balancer) Balancer {
+	workloads := seen.Workloads
+	if !b.TargetsPods {
+		workloads = p.Kubernetes.ListLocalWorkloads(actual.Balancer{Ports: b.Ports})
+	}
+	if len(workloads) == 0 {
+		return b
+	}
+	if len(b.Workloads) == 0 && b.ShortSince.IsZero() {
+		b.Subject = Subject{} // it has counted nodes
+	}
+
+	// A workload that has no ready pod may have lost them. One that has is no longer selected, as after a blue-green switch.
+	hasNoReadyPod := func(id string) bool {
+		return !slices.ContainsFunc(p.pods.byWorkload[id], func(pod kube.Pod) bool { return pod.Ready })
+	}
+	kept, _ := lists.Partition(b.Workloads, hasNoReadyPod)
+	b.Workloads = lists.Union(kept, workloads)
+
+	// What runs when a change begins is that change's to keep. Of a revision that is deployed during it, the owner answers for the start.
+	hasLasted := func(pod kube.Pod) bool { return !p.record.IsUnproven || p.At.Sub(pod.Created) > TrialTime }
+	for _, id := range workloads {
+		if w, isFollowed := p.record.Workloads[id]; !isFollowed {
+			p.record.Workloads[id] = p.pods.follow(id)
+		} else if p.IsAboutToWrite && lists.Every(p.pods.byWorkload[id], hasLasted) {
+			p.record.Workloads[id] = p.pods.adoptRevisions(id, w)
+		}
+	}
+	return b
 }
 
 // listUnhealthy returns [Balancer.FailedBefore] for a load balancer that is seen for the first time.
@@ -117,23 +143,18 @@ func (p *pass) listUnhealthy(seen actual.Balancer) map[string]topology.Ref {
 // mayServe reports whether an instance is in service, stays, and may be registered with a load balancer that is attached to these groups.
 func (p *pass) mayServe(instance topology.Instance, groups []topology.Ref) bool {
 	node := p.Kubernetes.Nodes.ByInstance[instance.ID]
-	isLeaving := instance.IsGone() || node.Deleting || !node.Draining.IsZero() || node.IsCordonedByOthers()
+	isLeaving := instance.IsGone() || node.Deleting || !node.Draining.IsZero()
 	isTarget := slices.Contains(groups, instance.Owner()) || (len(groups) == 0 && instance.Role == topology.Worker)
 	return isTarget && !isLeaving && !instance.IsInWarmPool()
 }
 
 func (p *pass) judgeBalancers() {
-	read := map[string]actual.Balancer{}
-	for _, seen := range slices.Concat(p.WatchedBalancers, p.Balancers) {
-		read[seen.ID] = seen
-	}
-
 	for _, key := range slices.Sorted(maps.Keys(p.record.Balancers)) {
 		b := p.record.Balancers[key]
 		b.isFine = false
 		_, name, _ := strings.Cut(key, "/")
 		id := "load-balancer/" + name
-		seen, isRead := read[b.ID]
+		seen, isRead := p.findBalancer(b.ID)
 
 		// A search finds every load balancer that a group is attached to.
 		isFound := slices.ContainsFunc(p.Balancers, func(found actual.Balancer) bool { return found.ID == b.ID })
@@ -151,18 +172,16 @@ func (p *pass) judgeBalancers() {
 		var judged verdict
 		switch {
 		case isRead && seen.Err != nil:
-			p.awaitReading(id, "the target health of "+name+": "+awscall.Explain(seen.Err))
+			p.awaitReading(id, "the target health of "+name+": "+awscall.Explain(seen.Err), p.isOpen)
 		case !isRead || !lists.Every(b.Workloads, p.Kubernetes.HasPodsOf):
-			p.awaitReading(id, "the target health of "+name)
+			p.awaitReading(id, "the target health of "+name, false)
 		default:
 			b, judged = p.judgeBalancer(name, b, seen)
 		}
 
 		p.record.Balancers[key] = b
 		p.report(id, b.Subject, judged, condition.Of(condition.TargetsMissing, "why", b.Problem.long(), "id", id))
-		if b.Best > 0 {
-			p.settleAt(p.record.Disturbed.Add(b.NoticeTime), "load balancer "+name+" has checked its targets again")
-		}
+		p.settleAt(p.record.Disturbed.Add(b.NoticeTime), "load balancer "+name+" has checked its targets again")
 	}
 }
 
@@ -192,8 +211,9 @@ func (p *pass) judgeBalancer(name string, b Balancer, seen actual.Balancer) (Bal
 	var judged verdict
 	b.Subject, judged = p.judge(b.Subject, now)
 	if !b.ShortSince.IsZero() {
+		cause := cmp.Or(b.Problem.Text, "nodes are missing")
 		b.Problem.Short = "load balancer " + name + " lacks healthy targets"
-		b.Problem.Text = fmt.Sprintf("load balancer %s has %d of %d healthy targets; %s", name, now.working, now.needed, b.Problem.Text)
+		b.Problem.Text = fmt.Sprintf("load balancer %s has %d of %d healthy targets; %s", name, now.working, now.needed, cause)
 	}
 	return b, judged
 }
@@ -234,7 +254,7 @@ func (p *pass) readServedPods(b Balancer, seen actual.Balancer) (Balancer, readi
 	if areExact {
 		b.Best = min(b.Best, wanted)
 	}
-	return b, p.readPods(b.Best, workloads, explain)
+	return b, p.readPods(b.Subject, workloads, explain)
 }
 
 // A groupReading is what one group gives a load balancer.
@@ -242,36 +262,50 @@ type groupReading struct {
 	healthy int
 	newest  time.Time
 	failing []unit
+	// spared counts the nodes that need not be healthy.
+	spared int
 }
 
-// readNodes reads a load balancer whose targets are nodes. It needs no more of them than are wanted, and none that does not exist: health
-// has a finding of its own for a group that cannot launch.
-func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
+// readGroups reads the nodes that should be healthy in a load balancer. It also returns the load balancer with what they have shown.
+func (p *pass) readGroups(b Balancer, seen actual.Balancer) (Balancer, map[topology.Ref]groupReading) {
 	groups := map[topology.Ref]groupReading{}
 	b.FailedBefore = cloneMap(b.FailedBefore)
 
 	for _, instance := range p.Instances {
-		ref, state := instance.Owner(), seen.Targets[instance.ID]
-		if !p.mayServe(instance, b.Groups) || (state == actual.TargetUnused && b.IsAccepted) {
+		if !p.mayServe(instance, b.Groups) {
 			continue
 		}
+		ref, state := instance.Owner(), seen.Targets[instance.ID]
+		isHealthy := state == actual.TargetHealthy
+
+		// A controller may deregister a node that an operator has cordoned. But a cordon does not mend one that was failing.
+		isWithdrawn := !isHealthy && p.Kubernetes.Nodes.ByInstance[instance.ID].IsCordonedByOthers() && b.Failing[instance.ID].IsZero()
 
 		group := groups[ref]
-		if state == actual.TargetHealthy {
+		switch {
+		case isWithdrawn, state == actual.TargetUnused && b.IsAccepted:
+			group.spared++
+		case isHealthy:
 			group.healthy++
 			group.newest = later(group.newest, instance.Launched)
 			delete(b.FailedBefore, instance.ID)
-		} else {
+		default:
 			group.failing = append(group.failing, p.describeTarget(instance, state))
 		}
 		groups[ref] = group
 
 		// A group that is attached to it may be the successor of another. A Service has all workers as targets, also those without its pods.
-		isExpected := len(b.Groups) > 0 || (b.IsUnread && state != "")
-		if (state == actual.TargetHealthy || isExpected) && !slices.Contains(b.Serving, ref) {
+		isExpected := isHealthy || len(b.Groups) > 0 || (b.IsUnread && state != "")
+		if isExpected && !slices.Contains(b.Serving, ref) {
 			b.Serving = topology.SortRefs(append(slices.Clone(b.Serving), ref))
 		}
 	}
+	return b, groups
+}
+
+// readNodes reads a load balancer whose targets are nodes. It needs no more of them than are wanted.
+func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
+	b, groups := p.readGroups(b, seen)
 
 	// If all groups that have served are deleted or detached, the others must take over.
 	counted := slices.DeleteFunc(slices.Clone(b.Serving), func(ref topology.Ref) bool {
@@ -287,7 +321,12 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 	wanted, best := 0, 0
 	for _, ref := range counted {
 		group := groups[ref]
+
+		// Health has a finding of its own for a group that lacks nodes. But damage does not end because its nodes are terminated.
 		size := group.healthy + len(group.failing)
+		if b.IsDamaged {
+			size = max(size, p.SizeOf(ref)-group.spared)
+		}
 		if ref.Kind == topology.KindAutoScalingGroup {
 			size = min(size, p.SizeOf(ref))
 		}
@@ -295,11 +334,8 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 		// The excuse of an instance that is gone ends once the change is over, and all nodes of its group work.
 		isComplete := !p.record.IsUnproven && len(group.failing) == 0 && group.healthy == p.SizeOf(ref)
 		maps.DeleteFunc(b.FailedBefore, func(_ string, of topology.Ref) bool { return of == ref && isComplete })
-		for _, of := range b.FailedBefore {
-			if of == ref {
-				size = max(0, size-1)
-			}
-		}
+		excused, _ := lists.Partition(slices.Collect(maps.Values(b.FailedBefore)), func(of topology.Ref) bool { return of == ref })
+		size = max(0, size-len(excused))
 
 		wanted += size
 		best += min(group.healthy, size)

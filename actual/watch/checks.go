@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -15,6 +14,8 @@ type Check struct {
 	// FailingSince is set while it fails, and Message says how.
 	FailingSince time.Time `json:"failingSince,omitzero"`
 	Message      string    `json:"message,omitempty"`
+	// Commit is the one that the failure has followed.
+	Commit string `json:"commit,omitempty"`
 	// IsLate is set if it began to fail more than an hour after the last write.
 	IsLate bool `json:"late,omitempty"`
 	// IsDamaged is set from when its time is up until it passes.
@@ -29,9 +30,7 @@ func (p *pass) judgeChecks() {
 	for _, name := range slices.Sorted(maps.Keys(p.record.Checks)) {
 		check := p.record.Checks[name]
 		id := "check/" + name
-
-		// What was failing before a change must not keep that from succeeding.
-		if p.isIgnored(id) || (check.IsLate && p.record.IsUnproven) {
+		if p.isIgnored(id) {
 			delete(p.record.Checks, name)
 			continue
 		}
@@ -53,7 +52,7 @@ func (p *pass) judgeChecks() {
 		default:
 			check.IsDamaged = true
 			p.record.Checks[name] = check
-			p.result.Damage = append(p.result.Damage, finding)
+			p.addDamage(finding, check.Commit)
 		}
 	}
 }
@@ -69,14 +68,15 @@ func (p *pass) readChecks() {
 		case result.State == actual.CheckPassing:
 			checks[result.Name] = Check{}
 		case result.State == actual.CheckFailing && hasPassed:
-			check.IsLate = check.IsLate || (check.FailingSince.IsZero() && !p.record.IsOpen(p.At))
-			check.FailingSince = cmp.Or(check.FailingSince, p.At)
+			if check.FailingSince.IsZero() {
+				check = Check{FailingSince: p.At, Commit: p.findCause(), IsLate: !p.record.IsOpen(p.At)}
+			}
 			check.Message = result.Message
 			checks[result.Name] = check
 		case result.State == actual.CheckUnknown && !p.isIgnored(id):
 			why := "check " + result.Name + ": " + result.Message
 			p.result.Unknown = condition.First(p.result.Unknown, condition.Of(condition.Degraded, "why", why, "id", id))
-			p.awaitReading(id, why)
+			p.awaitReading(id, why, hasPassed && p.record.IsOpen(p.At))
 		}
 	}
 

@@ -80,7 +80,9 @@ func (r Record) WithDrains(seen actual.Observation, instances []string) Record {
 }
 
 // NeedsBaseline reports whether the next observation should search for the cluster's load balancers.
-func (r Record) NeedsBaseline(now time.Time) bool { return r.IsOpen(now) && !r.HasBaseline }
+func (r Record) NeedsBaseline(now time.Time) bool {
+	return r.IsOpen(now) && (!r.HasBaseline || r.IsUnproven)
+}
 
 // ListReads returns what an observation must include for [Advance]. An hour after the last write, that is only what is still short.
 func (r Record) ListReads() actual.Watched {
@@ -101,6 +103,7 @@ func (r Record) ListReads() actual.Watched {
 		}
 		for _, id := range balancer.Workloads {
 			reads.Workloads[id] = actual.AlwaysListPods
+			reads.LocalServices = reads.LocalServices || !balancer.TargetsPods
 		}
 	}
 	return reads

@@ -32,6 +32,8 @@ type Subject struct {
 	ShortSince time.Time            `json:"shortSince,omitzero"`
 	Failing    map[string]time.Time `json:"failing,omitempty"`
 	Problem    Problem              `json:"problem,omitzero"`
+	// Commit is the one that the shortfall has followed.
+	Commit string `json:"commit,omitempty"`
 	// IsDamaged is set from when its time is up until it has recovered.
 	IsDamaged bool `json:"damaged,omitempty"`
 
@@ -104,7 +106,9 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	}
 
 	// Find when the time of each unit is up.
-	s.ShortSince = cmp.Or(s.ShortSince, p.At)
+	if s.ShortSince.IsZero() {
+		s.ShortSince, s.Commit = p.At, p.findCause()
+	}
 	failing := map[string]time.Time{}
 	var deadlines []time.Time
 	moving := 0

@@ -8,6 +8,7 @@
 package watch
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -50,6 +51,8 @@ type Input struct {
 type Result struct {
 	// Damage has the subjects that fell short within an hour of a write, and have had their time to recover. Each fails the commit.
 	Damage []condition.Condition
+	// DamagedBy is the commit that it has followed, or empty.
+	DamagedBy string
 	// Regressions has the checks that began to fail later. They degrade the cluster, and fail no commit.
 	Regressions []condition.Condition
 	// Pending has the subjects that are short, and still have time.
@@ -135,7 +138,7 @@ func (p *pass) report(id string, s Subject, judged verdict, finding condition.Co
 
 	finding = finding.WithSubject(subjectID(id)).WithSince(s.ShortSince)
 	if s.IsDamaged {
-		p.result.Damage = append(p.result.Damage, finding)
+		p.addDamage(finding, s.Commit)
 		return
 	}
 
@@ -152,9 +155,23 @@ func (p *pass) report(id string, s Subject, judged verdict, finding condition.Co
 	}
 }
 
-// awaitReading keeps the change from being a success while a subject cannot be read.
-func (p *pass) awaitReading(id, why string) {
-	if p.record.IsUnproven {
+func (p *pass) addDamage(finding condition.Condition, commit string) {
+	p.result.Damage = append(p.result.Damage, finding)
+	p.result.DamagedBy = cmp.Or(p.result.DamagedBy, commit)
+}
+
+// findCause returns the commit that a shortfall which begins now follows. It is empty if no recent write could break anything.
+func (p *pass) findCause() string {
+	if p.At.Sub(p.record.Disturbed) < 2*Duration {
+		return p.record.Commit
+	}
+	return ""
+}
+
+// awaitReading keeps the change from being a success while a subject cannot be read. evenAfterSuccess is for a failure that health
+// does not report, and that the change may have caused.
+func (p *pass) awaitReading(id, why string, evenAfterSuccess bool) {
+	if p.record.IsUnproven || evenAfterSuccess {
 		p.waits = append(p.waits, condition.Of(condition.CheckUnknown, "why", why, "id", id).WithSubject(subjectID(id)))
 	}
 }

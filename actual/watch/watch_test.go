@@ -388,6 +388,49 @@ func TestLoadBalancersOfNodes(t *testing.T) {
 			w.target(actual.TargetUnused, "a", "b")
 			w.want(20*time.Minute, "")
 		},
+		"all targets restart at the commit": func(w *world) {
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.write()
+			w.target(actual.TargetHealthy, "a", "b")
+			w.want(0, condition.Watching)
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"neither a cordon nor a termination ends the damage": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.observe(0)
+			w.Kubernetes.Nodes.ByInstance["a"] = kube.Node{Name: "a", Instance: "a", Ready: true, PriorCordon: kube.Unschedulable}
+			w.Kubernetes.Nodes.ByInstance["b"] = kube.Node{Name: "b", Instance: "b", Ready: true, PriorCordon: kube.Unschedulable}
+			w.want(time.Minute, condition.TargetsMissing)
+			w.terminate("a", "b")
+			w.want(3*time.Hour, condition.TargetsMissing)
+		},
+		"a node that is cordoned first is not missed": func(w *world) {
+			w.write()
+			w.Kubernetes.Nodes.ByInstance["a"] = kube.Node{Name: "a", Instance: "a", Ready: true, PriorCordon: kube.Unschedulable}
+			w.target("", "a")
+			w.want(20*time.Minute, "")
+		},
+		"damage follows the commit that was applied when it began": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.observe(time.Minute)
+			w.record = w.record.WithDisturbance(w.At, "a later one")
+			if w.observe(0); w.result.DamagedBy != "commit" {
+				w.Errorf("it follows %q", w.result.DamagedBy)
+			}
+		},
+		"after a tag it follows no earlier commit": func(w *world) {
+			w.write()
+			w.succeed(3 * time.Hour)
+			w.record = w.record.WithWrite(w.At)
+			w.observe(0)
+			w.target(actual.TargetUnhealthy, "a", "b")
+			if w.want(time.Minute, condition.TargetsMissing); w.result.DamagedBy != "" {
+				w.Errorf("it follows %q", w.result.DamagedBy)
+			}
+		},
 		"it is ignored": func(w *world) {
 			w.write()
 			w.target(actual.TargetUnhealthy, "a", "b")
@@ -437,7 +480,39 @@ func TestLoadBalancersOfPods(t *testing.T) {
 			w.Kubernetes.Pods[0].Revision = "2"
 			w.want(20*time.Minute, "")
 		},
-		"nor are fewer replicas": func(w *world) {
+		"a restart does not mend what it cannot reach": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.observe(time.Minute)
+			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
+			w.want(time.Minute, condition.TargetsMissing)
+			w.target(actual.TargetHealthy, "a", "b")
+			w.want(0, "")
+		},
+		"the next change answers for a revision that it finds": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			for i := range w.Kubernetes.Pods {
+				w.Kubernetes.Pods[i].Revision, w.Kubernetes.Pods[i].Created = "2", w.At
+			}
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"its Service selects another workload": func(w *world) {
+			w.launch(web, "old", "c")
+			w.write()
+			w.succeed(2 * time.Minute)
+			green := w.addPod("c")
+			green.Workload, green.Labels = "shop/Deployment/green", map[string]string{"app": "green"}
+			w.Kubernetes.Replicas[green.Workload] = 1
+			w.Kubernetes.LocalServices[0].Selector = green.Labels
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.target(actual.TargetHealthy, "c")
+			w.Balancers, w.WatchedBalancers, w.HasAllBalancers = nil, w.Balancers, false
+			w.want(20*time.Minute, "")
+		},
+		"fewer replicas are no loss": func(w *world) {
 			w.write()
 			w.Kubernetes.Replicas[shop], w.Kubernetes.Pods = 0, nil
 			w.target(actual.TargetUnhealthy, "a", "b")
@@ -608,6 +683,14 @@ func TestWorkloads(t *testing.T) {
 			w.Kubernetes.Replicas, w.Kubernetes.Pods = map[string]int{}, nil
 			w.want(0, "")
 		},
+		"a pod that is ready between two crashes has not recovered": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.observe(15 * time.Minute)
+			w.setPods("c", true)
+			w.Kubernetes.Pods[1].Restarting = true
+			w.want(0, condition.WorkloadNotRecovered)
+		},
 		"a later change forgives nothing": func(w *world) {
 			w.replace("a", "c")
 			w.setPods("c", false)
@@ -664,11 +747,18 @@ func TestChecks(t *testing.T) {
 			w.succeed(time.Hour)
 			set(w, actual.CheckFailing)
 			w.want(0, "")
+			w.write()
+			w.want(20*time.Minute, "")
 			if len(w.result.Regressions) != 1 {
 				w.Errorf("the regressions are %v, want the check", w.result.Regressions)
 			}
+		},
+		"without data it is no success for the rest of the hour": func(w *world) {
 			w.write()
-			w.want(20*time.Minute, "")
+			w.succeed(time.Minute)
+			set(w, actual.CheckUnknown)
+			w.want(58*time.Minute, condition.CheckUnknown)
+			w.want(time.Minute, "")
 		},
 		"it is excused until it has passed": func(w *world) {
 			set(w, actual.CheckFailing)

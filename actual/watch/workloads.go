@@ -74,7 +74,7 @@ func (x podIndex) countWanted(id string) (wanted int, isExact bool) {
 	}
 
 	for _, pod := range x.byWorkload[id] {
-		if pod.Ready || pod.Problem != "" {
+		if isPresent(pod) {
 			wanted++
 		}
 	}
@@ -164,7 +164,7 @@ func (p *pass) judgeWorkloads() {
 		case p.Kubernetes.IsAtLeast(id, w.Best) && w.ShortSince.IsZero():
 			w.isFine = true
 		case w.IsEvicted && p.Kubernetes.Nodes.HasAccess:
-			p.awaitReading(id, "the pods of "+id)
+			p.awaitReading(id, "the pods of "+id, false)
 		}
 		p.record.Workloads[id] = w
 		if !w.IsEvicted {
@@ -181,12 +181,13 @@ func (p *pass) judgeWorkloads() {
 
 // judgeWorkload returns a workload after an observation that has its pods.
 func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, verdict) {
-	w.AcceptsPending = w.AcceptsPending || p.AcceptsPending
+	hasNoNode := func(pod kube.Pod) bool { return pod.Node == "" }
+	w.AcceptsPending = w.AcceptsPending || (p.AcceptsPending && slices.ContainsFunc(p.pods.byWorkload[id], hasNoNode))
 	w.Tried = cloneMap(w.Tried)
 
 	ready, placed := 0, 0
 	for _, pod := range p.pods.byWorkload[id] {
-		if pod.Node != "" && (pod.Ready || pod.Problem != "") {
+		if pod.Node != "" && isPresent(pod) {
 			placed++
 		}
 		if !pod.Ready {
@@ -209,7 +210,7 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 		w.Best = min(w.Best, wanted)
 	}
 
-	now := p.readPods(w.Best, map[string]Workload{id: w}, func(kube.Pod) Problem { return Problem{} })
+	now := p.readPods(w.Subject, map[string]Workload{id: w}, func(kube.Pod) Problem { return Problem{} })
 	if now.needed > 1 && p.record.IsUnproven {
 		now.downLimit = kube.StartupTime
 	}
@@ -225,9 +226,8 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 	return w, judged
 }
 
-// readPods reads a subject that consists of the pods of some workloads, and has had best of them. explain returns why a ready pod does
-// not work for the subject, or zero.
-func (p *pass) readPods(best int, workloads map[string]Workload, explain func(kube.Pod) Problem) reading {
+// readPods reads a subject that consists of the pods of some workloads. explain returns why a ready pod does not work for it, or zero.
+func (p *pass) readPods(s Subject, workloads map[string]Workload, explain func(kube.Pod) Problem) reading {
 	now := reading{downLimit: p.Limit}
 	wanted, excused := 0, 0
 	var absent []unit
@@ -239,52 +239,63 @@ func (p *pass) readPods(best int, workloads map[string]Workload, explain func(ku
 
 		// Say only 8 of 10 pods fit the cluster. The surge makes room for all, and takes it away again at the end.
 		withoutRoom := max(0, min(replicas, w.Best)-w.Room)
-		present, terminating := 0, 0
-		for _, pod := range p.pods.byWorkload[id] {
+		present, others := lists.Partition(p.pods.byWorkload[id], isPresent)
+		for _, pod := range present {
+			// A pod in a crash loop is ready now and then.
 			problem := explain(pod)
-			if !pod.Ready {
+			if !pod.Ready || (s.IsDamaged && pod.Restarting) {
 				problem = describePod(pod)
 			}
-			if pod.Terminating {
-				terminating++
-			}
-			if !pod.Ready && pod.Problem == "" {
-				continue // it has completed, or is terminating
-			}
-			present++
 
-			node := p.pods.nodes[pod.Node]
+			// A restart of the pods does not mend a load balancer that cannot reach them.
+			isOwners := w.isOfOwner(pod) && (!pod.Ready || s.ShortSince.IsZero())
+
 			switch {
-			case len(w.Revisions) > 0 && !slices.Contains(w.Revisions, pod.Revision):
-				excused++
-			case problem == Problem{}:
+			case problem == Problem{} && !w.isOfOwner(pod):
 				now.working++
 				now.newest = later(now.newest, pod.Created)
+			case problem == Problem{}, isOwners:
+				excused++
 			case pod.Node == "" && (w.AcceptsPending || withoutRoom > 0):
 				excused++
 				withoutRoom--
 			default:
-				isInPlace := node.Ready && !node.Deleting && node.Draining.IsZero()
-				now.failing = append(now.failing, unit{name: pod.Name, created: pod.Created, isInPlace: isInPlace, problem: problem})
+				now.failing = append(now.failing, p.pods.describeUnit(pod, problem))
 			}
 		}
 
 		// A StatefulSet replaces a pod only after its grace period, which may be hours.
-		excused += max(0, min(terminating, replicas-present))
-		for range replicas - present - terminating {
-			absent = append(absent, unit{problem: describeAbsence(id, present, replicas)})
+		terminating, _ := lists.Partition(others, func(pod kube.Pod) bool { return pod.Terminating })
+		excused += max(0, min(len(terminating), replicas-len(present)))
+		for range replicas - len(present) - len(terminating) {
+			absent = append(absent, unit{problem: describeAbsence(id, len(present), replicas)})
 		}
 	}
 
 	// The first unit is the one that messages name.
-	isStarting := func(u unit) bool { return p.At.Sub(u.created) < kube.StartupTime }
-	starting := slices.DeleteFunc(slices.Clone(now.failing), func(u unit) bool { return !isStarting(u) })
-	now.failing = slices.Concat(slices.DeleteFunc(now.failing, isStarting), starting, absent)
-	now.needed = min(best, wanted) - excused
+	starting, failed := lists.Partition(now.failing, func(u unit) bool { return p.At.Sub(u.created) < kube.StartupTime })
+	now.failing = slices.Concat(failed, starting, absent)
+	now.needed = min(s.Best, wanted) - excused
 	return now
 }
 
+// isOfOwner reports whether a pod has a revision that the workload's owner has deployed since.
+func (w Workload) isOfOwner(pod kube.Pod) bool {
+	return len(w.Revisions) > 0 && !slices.Contains(w.Revisions, pod.Revision)
+}
+
+// isPresent reports whether a pod has neither completed, nor is terminating.
+func isPresent(pod kube.Pod) bool { return pod.Ready || pod.Problem != "" }
+
+func (x podIndex) describeUnit(pod kube.Pod, problem Problem) unit {
+	node := x.nodes[pod.Node]
+	return unit{name: pod.Name, created: pod.Created, isInPlace: node.Ready && !node.Deleting && node.Draining.IsZero(), problem: problem}
+}
+
 func describePod(pod kube.Pod) Problem {
+	if pod.Ready {
+		pod.Problem, pod.State = "keeps restarting", "restarting"
+	}
 	failure := health.PodFailure(pod, topology.Instance{})
 	return Problem{Text: failure.Summary.Whole, Short: failure.Summary.Short, Command: failure.Remedy}
 }

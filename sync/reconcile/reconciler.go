@@ -204,9 +204,6 @@ func (run reconcileRun) operate(ctx context.Context, in apply.Input, result Resu
 	run.copyRolloutTime(ctx, result.Report)
 
 	facts.watch = writer.finish(ctx, result.Report, result.StatusInput().IsSuccess())
-	if len(result.Watch.Damage) > 0 {
-		result.DamagedBy = facts.watch.record.Commit
-	}
 	return result, facts
 }
 

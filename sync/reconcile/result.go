@@ -21,9 +21,8 @@ type Result struct {
 	Planned planning.Planned
 	Health  health.Report
 	Report  apply.Report
-	// Watch is what the watch has said about the observation. DamagedBy is the commit that its damage follows, or empty.
-	Watch     watch.Result
-	DamagedBy string
+	// Watch is what the watch has said about the observation.
+	Watch watch.Result
 	// Requests are all writes to the cluster in AWS, up to a limit. RequestCount counts them.
 	Requests     []apply.Request
 	RequestCount int

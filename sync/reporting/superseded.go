@@ -68,7 +68,7 @@ func (r *Reporter) reportBlame(ctx context.Context, run Reconcile, blamed string
 // reportDamage takes back the success of an earlier commit if damage has followed it. Say that a commit revokes a permission, another
 // edits the README, and then the targets fail. The first commit gets its success back if they recover under the same manifests.
 func (r *Reporter) reportDamage(ctx context.Context, run Reconcile, result reconcile.Result, reported applyStatus) {
-	blamed, failed := result.DamagedBy, run.cluster.damagingCommit
+	blamed, failed := result.Watch.DamagedBy, run.cluster.damagingCommit
 	if failed != "" && reported.state == commitstatus.Success {
 		run.cluster.damagingCommit = ""
 		if r.digestAt(failed, run.want.Name) == run.want.SpecDigest {
@@ -77,7 +77,7 @@ func (r *Reporter) reportDamage(ctx context.Context, run Reconcile, result recon
 		}
 	}
 
-	if blamed == "" || blamed == run.commit || blamed == failed {
+	if blamed == "" || blamed == run.commit || blamed == failed || reported.state == commitstatus.Success {
 		return
 	}
 	run.cluster.damagingCommit = blamed
