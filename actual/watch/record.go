@@ -17,6 +17,8 @@ type Record struct {
 	Commit    string    `json:"commit,omitempty"`
 	// IsUnproven is set from then until the change is a success.
 	IsUnproven bool `json:"unproven,omitempty"`
+	// Settled is when the change's effects were first observed to have had their time. What falls short later does not delay the success.
+	Settled time.Time `json:"settled,omitzero"`
 	// HasBaseline is set once the cluster's load balancers have been searched for.
 	HasBaseline bool `json:"hasBaseline,omitempty"`
 
@@ -59,13 +61,13 @@ func (r Record) WithWrite(now time.Time) Record {
 // WithDisturbance returns the record after any other write.
 func (r Record) WithDisturbance(now time.Time, commit string) Record {
 	r.Written, r.Disturbed, r.Commit = now, now, commit
-	r.IsUnproven = true
+	r.IsUnproven, r.Settled = true, time.Time{}
 	return r
 }
 
 // WithSuccess returns the record after the change has been reported as a success.
 func (r Record) WithSuccess() Record {
-	r.IsUnproven = false
+	r.IsUnproven, r.Settled = false, time.Time{}
 	return r
 }
 

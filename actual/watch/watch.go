@@ -80,7 +80,7 @@ func Advance(previous Record, in Input) (Record, Result) {
 
 	// An addon takes effect when the control plane applies it, which can be minutes after the write.
 	if updated := in.Kubernetes.AddonsUpdatedAt; p.record.IsUnproven && updated.After(p.record.Disturbed) && updated.Before(in.At) {
-		p.record.Disturbed = updated
+		p.record.Disturbed, p.record.Settled = updated, time.Time{}
 	}
 
 	p.addBalancers()
@@ -91,7 +91,13 @@ func Advance(previous Record, in Input) (Record, Result) {
 	p.dropUnneeded()
 
 	p.record.HasBaseline = p.isOpen && (p.record.HasBaseline || in.HasAllBalancers)
+
+	isUnread := slices.ContainsFunc(p.waits, func(wait condition.Condition) bool { return wait.Is(condition.CheckUnknown) })
+	if p.record.IsUnproven && !in.At.Before(p.settlesAt) && !isUnread {
+		p.record.Settled = cmp.Or(p.record.Settled, in.At)
+	}
 	if p.record.IsUnproven && in.At.Before(p.settlesAt) {
+		p.record.Settled = time.Time{}
 		wait := condition.Of(condition.Watching, "time", p.settlesAt.UTC().Format("15:04:05 UTC"), "what", p.settling)
 		p.waits = append(p.waits, wait.WithPeriod(p.record.Disturbed, p.settlesAt))
 		p.dueAt(p.settlesAt)
@@ -142,14 +148,17 @@ func (p *pass) report(id string, s Subject, judged verdict, finding condition.Co
 		return
 	}
 
-	// In a large rollout, some pod of every workload is starting.
+	// In a large cluster, some pod is always starting.
 	p.dueAt(judged.due)
-	if !finding.Is(condition.WorkloadNotRecovered) || p.At.Sub(s.ShortSince) >= kube.StartupTime {
+	isBrief := finding.Is(condition.WorkloadNotRecovered) && p.At.Sub(s.ShortSince) < kube.StartupTime
+	if !isBrief {
 		p.result.Pending = append(p.result.Pending, finding)
 	}
 
-	// After a success, a Spot interruption or an autoscaler must not turn the commit's status back.
-	if judged.hasRelapsed || (p.record.IsUnproven && !judged.isIsolated) {
+	// So a success cannot wait for a moment in which nothing moves, and a Spot interruption must not turn the commit's status back.
+	followsChange := p.record.IsUnproven && (p.record.Settled.IsZero() || !s.ShortSince.After(p.record.Settled))
+	isDown := s.Problem.Missing == s.Problem.Needed
+	if (followsChange && !judged.isIsolated) || (judged.hasRelapsed && (isDown || !isBrief)) {
 		wait := condition.Of(condition.RecoveryAwaited, "why", s.Problem.long())
 		p.waits = append(p.waits, wait.WithSubject(subjectID(id)).WithPeriod(s.ShortSince, judged.due))
 	}

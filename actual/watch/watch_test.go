@@ -566,7 +566,8 @@ func TestWorkloads(t *testing.T) {
 			w.replace("a", "c")
 			w.succeed(10 * time.Minute)
 			w.setPods("c", false)
-			w.want(4*time.Minute, condition.RecoveryAwaited)
+			w.want(time.Minute, "")
+			w.want(3*time.Minute, condition.RecoveryAwaited)
 			w.want(time.Minute, condition.WorkloadNotRecovered)
 			w.setPods("b", false)
 			w.want(0, condition.WorkloadDown)
@@ -650,6 +651,23 @@ func TestWorkloads(t *testing.T) {
 			w.want(15*time.Minute, condition.WorkloadNotRecovered)
 			w.AcceptsPending = true
 			w.want(0, "")
+		},
+		"a later move neither delays the success nor begins a trial": func(w *world) {
+			w.replace("a", "c")
+			w.want(5*time.Minute, "")
+			w.At = w.At.Add(time.Second)
+			w.terminate("c")
+			w.want(time.Minute, "")
+			w.launch(batch, "other", "x")
+			w.addPod("x")
+			w.want(0, "")
+		},
+		"what the first observation after the trial finds does delay it": func(w *world) {
+			w.replace("a", "c")
+			w.observe(0)
+			w.terminate("c")
+			w.At = w.At.Add(10 * time.Minute)
+			w.want(10*time.Minute, condition.RecoveryAwaited)
 		},
 		"a Spot loss does not take the success back": func(w *world) {
 			w.replace("a", "c")

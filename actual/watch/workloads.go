@@ -197,7 +197,8 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 
 		// Every cluster has system pods, which health judges at each probe. Their trial would only delay every rollout.
 		template := p.pods.instances[p.pods.nodes[pod.Node].Instance].Template
-		if _, isTried := w.Tried[template]; !isTried && template != "" && !pod.Critical {
+		isMovedByChange := pod.Created.Before(p.record.Disturbed.Add(kube.StartupTime))
+		if _, isTried := w.Tried[template]; !isTried && template != "" && isMovedByChange && !pod.Critical {
 			w.Tried[template] = p.At
 		}
 	}

@@ -96,6 +96,11 @@ func (r *Reporter) reportCluster(ctx context.Context, run Reconcile, result reco
 	state, text := statustext.CommitStatus(result.Status, time.Since(run.cluster.wait.since))
 	reported := applyStatus{state: state, text: text}
 
+	// Its rollout may still be waiting for something else, and would halt only much later.
+	if damage := result.Watch; reported.state == commitstatus.Pending && len(damage.Damage) > 0 && damage.DamagedBy == run.commit {
+		reported = newApplyStatus(commitstatus.Failure, damage.Damage[0])
+	}
+
 	// No later reconcile would end a pending status of a cluster that has been removed.
 	removed := r.isRemoved(run.cluster)
 	if removed && reported.state == commitstatus.Pending {
