@@ -600,6 +600,19 @@ func TestWorkloads(t *testing.T) {
 			w.terminate("c")
 			w.want(15*time.Minute, condition.WorkloadNotRecovered)
 		},
+		"so does one of another controller": func(w *world) {
+			delete(w.Kubernetes.Replicas, shop)
+			w.replace("a", "c")
+			w.terminate("c")
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"which may scale down once its pods have moved": func(w *world) {
+			delete(w.Kubernetes.Replicas, shop)
+			w.replace("a", "c")
+			w.observe(0)
+			w.terminate("c")
+			w.want(20*time.Minute, "")
+		},
 		"a pod in its grace period is not due": func(w *world) {
 			w.write("a")
 			w.record = w.record.WithDrains(w.Observation, []string{"a"})

@@ -20,6 +20,8 @@ type Workload struct {
 	Subject
 	// IsEvicted is set once a node with one of its pods is drained. Until then, only its best is followed.
 	IsEvicted bool `json:"evicted,omitempty"`
+	// IsMoving is set from then until it has been seen with all its pods on other nodes.
+	IsMoving bool `json:"moving,omitempty"`
 	// Revisions are those that ran when the watch began, or at its last eviction. Its owner answers for the pods of any other.
 	Revisions []string `json:"revisions,omitempty"`
 	// Room is the most pods that have had a node without a surge. AcceptsPending is set if a user has agreed that the others find none.
@@ -119,7 +121,7 @@ func (x podIndex) markEvicted(all map[string]Workload, id string) {
 	if !isFollowed {
 		w = x.follow(id)
 	}
-	w.IsEvicted = true
+	w.IsEvicted, w.IsMoving = true, true
 	all[id] = x.adoptRevisions(id, w)
 }
 
@@ -224,6 +226,9 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 
 	var judged verdict
 	w.Subject, judged = p.judge(w.Subject, now)
+
+	isLeaving := func(pod kube.Pod) bool { return pod.Terminating || !p.pods.nodes[pod.Node].Draining.IsZero() }
+	w.IsMoving = w.IsMoving && (!w.isFine || slices.ContainsFunc(p.pods.byWorkload[id], isLeaving))
 	return w, judged
 }
 
@@ -235,7 +240,13 @@ func (p *pass) readPods(s Subject, workloads map[string]Workload, explain func(k
 
 	for _, id := range slices.Sorted(maps.Keys(workloads)) {
 		w := workloads[id]
-		replicas, _ := p.pods.countWanted(id)
+		replicas, isExact := p.pods.countWanted(id)
+
+		// Say a webhook refuses the successors of an operator's pods. That must not pass for a scale-down. A controller of a single pod
+		// may well end with it.
+		if !isExact && w.IsMoving && w.Best > 1 {
+			replicas = max(replicas, w.Best)
+		}
 		wanted += replicas
 
 		// Say only 8 of 10 pods fit the cluster. The surge makes room for all, and takes it away again at the end.
