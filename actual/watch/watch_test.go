@@ -19,6 +19,7 @@ import (
 
 const (
 	shop     = "shop/Deployment/front"
+	operated = "shop/Cluster/db"
 	shopARN  = "arn:aws:elasticloadbalancing:us-east-1:123456789012:targetgroup/shop/1"
 	nodePort = 30080
 )
@@ -179,7 +180,7 @@ func (w *world) replace(old, successor string) {
 
 	for _, pod := range slices.Clone(w.Kubernetes.Pods) {
 		if pod.Node == old {
-			w.addPod(successor)
+			w.addPod(successor).Workload = pod.Workload
 		}
 	}
 	w.terminate(old)
@@ -601,13 +602,13 @@ func TestWorkloads(t *testing.T) {
 			w.want(15*time.Minute, condition.WorkloadNotRecovered)
 		},
 		"so does one of another controller": func(w *world) {
-			delete(w.Kubernetes.Replicas, shop)
+			w.Kubernetes.Pods[0].Workload, w.Kubernetes.Pods[1].Workload = operated, operated
 			w.replace("a", "c")
 			w.terminate("c")
 			w.want(15*time.Minute, condition.WorkloadNotRecovered)
 		},
 		"which may scale down once its pods have moved": func(w *world) {
-			delete(w.Kubernetes.Replicas, shop)
+			w.Kubernetes.Pods[0].Workload, w.Kubernetes.Pods[1].Workload = operated, operated
 			w.replace("a", "c")
 			w.observe(0)
 			w.terminate("c")

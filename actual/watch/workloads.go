@@ -240,11 +240,11 @@ func (p *pass) readPods(s Subject, workloads map[string]Workload, explain func(k
 
 	for _, id := range slices.Sorted(maps.Keys(workloads)) {
 		w := workloads[id]
-		replicas, isExact := p.pods.countWanted(id)
+		replicas, _ := p.pods.countWanted(id)
 
 		// Say a webhook refuses the successors of an operator's pods. That must not pass for a scale-down. A controller of a single pod
 		// may well end with it.
-		if !isExact && w.IsMoving && w.Best > 1 {
+		if !kube.HasReplicas(id) && w.IsMoving && w.Best > 1 {
 			replicas = max(replicas, w.Best)
 		}
 		wanted += replicas

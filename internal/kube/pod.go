@@ -79,10 +79,11 @@ type Workload struct {
 	IsDNS bool
 }
 
-// The values of [Workload.Kind].
+// The kinds of controller. A [Workload] is of the first two.
 const (
-	KindDeployment = "Deployment"
-	KindDaemonSet  = "DaemonSet"
+	KindDeployment  = "Deployment"
+	KindDaemonSet   = "DaemonSet"
+	KindStatefulSet = "StatefulSet"
 )
 
 // ID returns the value that its pods have in [Pod.Workload].
@@ -90,6 +91,11 @@ func (w Workload) ID() string { return WorkloadID(w.Namespace, w.Kind, w.Name) }
 
 // WorkloadID returns NAMESPACE/KIND/NAME, as in [Pod.Workload].
 func WorkloadID(namespace, kind, name string) string { return namespace + "/" + kind + "/" + name }
+
+// HasReplicas reports whether a workload is of a kind whose number of replicas Quorate reads.
+func HasReplicas(id string) bool {
+	return strings.Contains(id, "/"+KindDeployment+"/") || strings.Contains(id, "/"+KindStatefulSet+"/")
+}
 
 // A Service has the parts of a Kubernetes Service that tie a load balancer to pods.
 type Service struct {

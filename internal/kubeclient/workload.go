@@ -63,7 +63,7 @@ func (c Cluster) Replicas(ctx context.Context) (wanted, ready map[string]int, _ 
 	}
 
 	err = listEach(ctx, c.api.AppsV1().StatefulSets(metav1.NamespaceAll).List, "", func(s *appsv1.StatefulSet) {
-		id := kube.WorkloadID(s.Namespace, "StatefulSet", s.Name)
+		id := kube.WorkloadID(s.Namespace, kube.KindStatefulSet, s.Name)
 		wanted[id], ready[id] = int(*s.Spec.Replicas), int(s.Status.ReadyReplicas)
 	})
 	if err != nil {

@@ -55,7 +55,7 @@ func populatedMetrics(t *testing.T) *Metrics {
 	m.SetUnpushedAuditRecords(2)
 	sizes := &health.ControlPlane{Etcd: []etcdstatus.Report{{EtcdCluster: topology.EtcdCluster{Name: "main"}, Sizes: map[string]etcdstatus.Size{"a": {File: 1 << 20}}}}}
 	m.Reconciled(statusOf(mixedResult()), 3*time.Second, noon, noon.Add(time.Minute))
-	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{ControlPlane: sizes, Rollout: rollout.Summary{Observed: true}}}), time.Second, noon, noon.Add(time.Minute))
+	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{ControlPlane: sizes, Rollout: rollout.Summary{}}}), time.Second, noon, noon.Add(time.Minute))
 	m.SetStatus(status.Status{Name: ha, Sync: status.Synced, Health: health.Report{State: health.Down, Etcd: []health.Quorum{
 		{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, {Name: "events", Voters: 3, Healthy: 1, Majority: 2},
 	}}})
