@@ -29,7 +29,9 @@ type Balancer struct {
 
 	// Workloads are those whose pods decide which targets are healthy. If there are any, Best counts pods, which may share a node.
 	Workloads []string `json:"workloads,omitempty"`
-	// Otherwise it counts nodes. Serving are the groups that are attached to it, or have had a healthy one.
+	// Reached has the revisions of which a pod has been a healthy target.
+	Reached []string `json:"reached,omitempty"`
+	// Without workloads, Best counts nodes. Serving are the groups that are attached to it, or have had a healthy one.
 	Serving []topology.Ref `json:"serving,omitempty"`
 	// FailedBefore has the group of each instance that has not been healthy since the watch began, by ID. It outlasts the instance, whose
 	// successor may fail in the same way.
@@ -221,40 +223,41 @@ func (p *pass) judgeBalancer(name string, b Balancer, seen actual.Balancer) (Bal
 // readServedPods reads a load balancer whose targets follow pods. It counts pods, because two that move to one node cost it a target,
 // and cost the service nothing.
 func (p *pass) readServedPods(b Balancer, seen actual.Balancer) (Balancer, reading) {
-	explain := func(pod kube.Pod) Problem {
-		state := seen.Targets[p.pods.nodes[pod.Node].Instance]
+	stateOf := func(pod kube.Pod) actual.TargetState {
 		if b.TargetsPods {
-			state = seen.StateOf(pod.Address)
+			return seen.StateOf(pod.Address)
 		}
-		if state == actual.TargetHealthy || (state == actual.TargetUnused && b.IsAccepted) {
-			return Problem{}
-		}
-		return Problem{Text: "the target of pod " + pod.Name + " on " + pod.Node + " " + describeState(state)}
+		return seen.Targets[p.pods.nodes[pod.Node].Instance]
 	}
 
 	workloads := map[string]Workload{}
-	served, wanted, areExact := 0, 0, true
-	for _, id := range b.Workloads {
-		if p.isIgnored(id) {
-			continue
-		}
-
+	served := 0
+	for _, id := range lists.Subtract(b.Workloads, p.Ignored) {
 		workloads[id] = p.record.Workloads[id]
-		replicas, isExact := p.pods.countWanted(id)
-		wanted += replicas
-		areExact = areExact && isExact
 		for _, pod := range p.pods.byWorkload[id] {
-			if pod.Ready && (b.IsUnread || explain(pod) == Problem{}) {
+			if pod.Ready && (b.IsUnread || stateOf(pod) == actual.TargetHealthy) {
 				served++
+				b.Reached = lists.Union(b.Reached, []string{pod.Revision})
 			}
 		}
 	}
-
 	b.Best = max(b.Best, served)
-	if areExact {
-		b.Best = min(b.Best, wanted)
+
+	// Say the load balancer has lost its targets, and on call restarts the pods. Their new revision is not why they cannot be reached.
+	hadFailed := b.IsDamaged || b.HasRelapsed
+	judge := func(w Workload, pod kube.Pod) (Problem, bool) {
+		if problem, isOwners := b.judgeReadiness(w, pod); problem != (Problem{}) {
+			return problem, isOwners && !hadFailed
+		}
+
+		state := stateOf(pod)
+		if state == actual.TargetHealthy || (state == actual.TargetUnused && b.IsAccepted) {
+			return Problem{}, false
+		}
+		isNeverReached := w.isOfOwner(pod) && !slices.Contains(b.Reached, pod.Revision)
+		return Problem{Text: "the target of pod " + pod.Name + " on " + pod.Node + " " + describeState(state)}, isNeverReached && !hadFailed
 	}
-	return b, p.readPods(b.Subject, workloads, explain)
+	return b, p.readPods(b.Subject, workloads, judge)
 }
 
 // A groupReading is what one group gives a load balancer.

@@ -34,6 +34,8 @@ type Subject struct {
 	Problem    Problem              `json:"problem,omitzero"`
 	// Commit is the one that the shortfall has followed.
 	Commit string `json:"commit,omitempty"`
+	// HasRelapsed is set once it has lacked something that had worked, and that no move explains.
+	HasRelapsed bool `json:"relapsed,omitempty"`
 	// IsDamaged is set from when its time is up until it has recovered.
 	IsDamaged bool `json:"damaged,omitempty"`
 
@@ -144,6 +146,7 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	}
 
 	s.Failing = failing
+	s.HasRelapsed = s.HasRelapsed || missing > moving
 	s.IsDamaged = s.IsDamaged || !p.At.Before(due)
 	s.Problem = Problem{}
 	if len(now.failing) > 0 {

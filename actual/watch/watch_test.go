@@ -486,9 +486,35 @@ func TestLoadBalancersOfPods(t *testing.T) {
 			w.target(actual.TargetUnhealthy, "a", "b")
 			w.observe(time.Minute)
 			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
+			w.setPods("a", false)
+			w.setPods("b", false)
+			w.want(time.Minute, condition.TargetsMissing)
+			w.setPods("a", true)
+			w.setPods("b", true)
 			w.want(time.Minute, condition.TargetsMissing)
 			w.target(actual.TargetHealthy, "a", "b")
 			w.want(0, "")
+		},
+		"a revision that it has reached must stay reachable": func(w *world) {
+			w.write()
+			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
+			w.observe(time.Minute)
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"one that it has never reached is its owner's": func(w *world) {
+			w.write()
+			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(20*time.Minute, "")
+		},
+		"scaling to zero and back mends nothing": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.Kubernetes.Replicas[shop], w.Kubernetes.Pods = 0, nil
+			w.observe(time.Minute)
+			w.deploy("a", "b")
+			w.want(15*time.Minute, condition.TargetsMissing)
 		},
 		"the next change answers for a revision that it finds": func(w *world) {
 			w.write()
@@ -722,6 +748,20 @@ func TestWorkloads(t *testing.T) {
 			w.setPods("c", true)
 			w.Kubernetes.Pods[1].Restarting = true
 			w.want(0, condition.WorkloadNotRecovered)
+		},
+		"a deployment that is stuck hides nothing": func(w *world) {
+			stuck := w.addPod("b")
+			stuck.Revision, stuck.Ready, stuck.Problem = "2", false, "is not ready"
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"deleting the failing pod mends nothing": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.observe(3 * time.Hour)
+			w.Kubernetes.Pods[1].Problem, w.Kubernetes.Pods[1].Terminating = "", true
+			w.want(time.Minute, condition.WorkloadNotRecovered)
 		},
 		"a later change forgives nothing": func(w *world) {
 			w.replace("a", "c")

@@ -213,7 +213,7 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 		w.Best = min(w.Best, wanted)
 	}
 
-	now := p.readPods(w.Subject, map[string]Workload{id: w}, func(kube.Pod) Problem { return Problem{} })
+	now := p.readPods(w.Subject, map[string]Workload{id: w}, w.judgeReadiness)
 	if now.needed > 1 && p.record.IsUnproven {
 		now.downLimit = kube.StartupTime
 	}
@@ -232,8 +232,20 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 	return w, judged
 }
 
-// readPods reads a subject that consists of the pods of some workloads. explain returns why a ready pod does not work for it, or zero.
-func (p *pass) readPods(s Subject, workloads map[string]Workload, explain func(kube.Pod) Problem) reading {
+// A podJudge says why a pod does not work for a subject, or returns zero. isOwners is set if the workload's owner answers for that.
+type podJudge func(w Workload, pod kube.Pod) (_ Problem, isOwners bool)
+
+// judgeReadiness is the [podJudge] of a workload.
+func (s Subject) judgeReadiness(w Workload, pod kube.Pod) (_ Problem, isOwners bool) {
+	// A pod in a crash loop is ready now and then.
+	if pod.Ready && (!s.IsDamaged || !pod.Restarting) {
+		return Problem{}, false
+	}
+	return describePod(pod), w.isOfOwner(pod)
+}
+
+// readPods reads a subject that consists of the pods of some workloads.
+func (p *pass) readPods(s Subject, workloads map[string]Workload, judge podJudge) reading {
 	now := reading{downLimit: p.Limit}
 	wanted, excused := 0, 0
 	var absent []unit
@@ -252,22 +264,14 @@ func (p *pass) readPods(s Subject, workloads map[string]Workload, explain func(k
 		// Say only 8 of 10 pods fit the cluster. The surge makes room for all, and takes it away again at the end.
 		withoutRoom := max(0, min(replicas, w.Best)-w.Room)
 		present, others := lists.Partition(p.pods.byWorkload[id], isPresent)
+		ofOwner := 0
 		for _, pod := range present {
-			// A pod in a crash loop is ready now and then.
-			problem := explain(pod)
-			if !pod.Ready || (s.IsDamaged && pod.Restarting) {
-				problem = describePod(pod)
-			}
-
-			// A restart of the pods does not mend a load balancer that cannot reach them.
-			isOwners := w.isOfOwner(pod) && (!pod.Ready || s.ShortSince.IsZero())
-
-			switch {
-			case problem == Problem{} && !w.isOfOwner(pod):
+			switch problem, isOwners := judge(w, pod); {
+			case problem == Problem{}:
 				now.working++
 				now.newest = later(now.newest, pod.Created)
-			case problem == Problem{}, isOwners:
-				excused++
+			case isOwners:
+				ofOwner++
 			case pod.Node == "" && (w.AcceptsPending || withoutRoom > 0):
 				excused++
 				withoutRoom--
@@ -276,8 +280,11 @@ func (p *pass) readPods(s Subject, workloads map[string]Workload, explain func(k
 			}
 		}
 
-		// A StatefulSet replaces a pod only after its grace period, which may be hours.
-		terminating, _ := lists.Partition(others, func(pod kube.Pod) bool { return pod.Terminating })
+		// The owner's failing pods excuse only those that they have displaced. A deployment that is stuck has them beside the old ones.
+		excused += max(0, min(ofOwner, min(replicas, w.Best)-(len(present)-ofOwner)))
+
+		// A StatefulSet replaces a pod only after its grace period, which may be hours. But deleting a failing pod mends nothing.
+		terminating, _ := lists.Partition(others, func(pod kube.Pod) bool { return pod.Terminating && !s.IsDamaged })
 		excused += max(0, min(len(terminating), replicas-len(present)))
 		for range replicas - len(present) - len(terminating) {
 			absent = append(absent, unit{problem: describeAbsence(id, len(present), replicas)})
