@@ -93,7 +93,7 @@ func TestResourceWithPendingContentWaits(t *testing.T) {
 		err    error
 		reason string
 	}{{createErr, pending.UserDataPending}, {updateErr, pending.UserDataPending}, {writeErr, file.Pending}} {
-		if wait, waits := errors.AsType[*condition.WaitError](c.err); !waits || wait.Reason.String() != "Quorate writes it in a later reconcile: "+c.reason || !wait.Idle {
+		if wait, waits := errors.AsType[*condition.WaitError](c.err); !waits || wait.Reason.String() != "Quorate writes this resource in a later reconcile: "+c.reason || !wait.Idle {
 			t.Errorf("got %v, want to wait because %s", c.err, c.reason)
 		}
 	}

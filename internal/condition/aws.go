@@ -26,9 +26,10 @@ var (
 	})
 
 	PermissionMissing = CodeAccessDenied.define("PermissionMissing", message{
-		actor:  Operator,
-		text:   "IAM does not allow this role {action}, and {changes} it; {how}",
-		remedy: "allow {action} (quorate iam-policy --apply)",
+		actor:       Operator,
+		text:        "IAM does not allow this role {action}, and {changes} it; {how}",
+		remedy:      "allow {action} in the role's policy (quorate iam-policy --apply prints the whole policy)",
+		shortRemedy: "allow {action} (quorate iam-policy --apply)",
 		explanation: "Before it applies a plan, Quorate asks IAM whether its role may make each request. This permission is missing, so the " +
 			"plan would fail partway through. None of it is applied.",
 	})
@@ -41,7 +42,8 @@ var (
 	CredentialsFailed = CodeCredentialsFailed.define("CredentialsFailed", message{
 		actor:       Operator,
 		text:        "AWS credentials cannot be obtained: {why}",
-		remedy:      "run aws sts get-caller-identity",
+		remedy:      "run aws sts get-caller-identity where Quorate runs, and fix the error that it reports",
+		shortRemedy: "run aws sts get-caller-identity",
 		explanation: "The source of the credentials, such as a profile or a web identity, failed.",
 	})
 
@@ -69,7 +71,7 @@ var (
 		text:        "{why}",
 		remedy:      "fix the reported error; Quorate retries automatically",
 		reason:      "a request failed",
-		explanation: "AWS, Kubernetes or a Git host refused a request, or cannot be reached.",
+		explanation: "A call to AWS, Kubernetes, a Git host or kops has failed. The message quotes the error.",
 	})
 
 	PlanFailed = CodeRequestFailed.define("PlanFailed", message{
@@ -107,7 +109,7 @@ var (
 
 	ContentUnknown = CodeWaitingForAWS.define("ContentUnknown", message{
 		actor: AWS,
-		text:  "Quorate writes it in a later reconcile: {why}",
+		text:  "Quorate writes this resource in a later reconcile: {why}",
 		explanation: "The plan has a file or user data that nodes read at boot, and Quorate cannot write it yet. Its content depends on an " +
 			"address that AWS has not assigned yet, or on keys that do not exist yet.",
 	})
@@ -128,9 +130,10 @@ var (
 	})
 
 	VolumeJustChanged = CodeWaitingForAWS.define("VolumeJustChanged", message{
-		actor:       AWS,
-		text:        "AWS allows four changes to a volume in {hours} hours, and none while the last one is unfinished",
-		explanation: "The plan modifies an EBS volume that was modified recently. Quorate waits until AWS allows the next modification.",
+		actor: AWS,
+		text:  "AWS allows four changes to a volume in {hours} hours, and none while the last one is unfinished",
+		explanation: "The plan changes the settings of an EBS volume that was modified recently. Quorate waits until AWS allows the next " +
+			"modification.",
 	})
 
 	Throttled = CodeWaitingForAWS.define("Throttled", message{

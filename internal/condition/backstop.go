@@ -30,9 +30,9 @@ var (
 		remedy: "stop the tool that changes new instances, or revert the change; to replace the nodes once more, set " +
 			"quorate.dev/confirm: {confirm}",
 		forwardRemedy: "stop the tool that changes new instances; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
-		explanation: "Quorate replaced a node, and the new node needs replacing for the same reason. Replacing it again would probably " +
-			"start a loop, so Quorate replaces each node only once for one change. If the new node worked at first, and the reason appeared " +
-			"only later, one more round is allowed each day. Broken nodes are still repaired.",
+		explanation: "Quorate replaced a node, and the new node needs replacing for the same reason. Replacing it again would probably start " +
+			"a loop, so Quorate replaces each node only once for one change. If the new node worked at first, and the reason " +
+			"appeared only later, Quorate replaces the nodes again, at most once a day. Broken nodes are still repaired.",
 	})
 
 	RollbackNotEffective = CodeReplacementLimitReached.define("RollbackNotEffective", message{
@@ -53,12 +53,13 @@ var (
 
 	CanaryLost = CodeCanaryLost.define("CanaryLost", message{
 		actor:         Operator,
-		text:          "the new instances were removed before any became Ready, so no other node is taken out; {do}",
+		text:          "the new instances were terminated before any became Ready, so Quorate drains no more nodes; {do}",
 		remedy:        "revert the change, or raise the group's desired capacity by one to try another instance",
 		forwardRemedy: "commit a fix, or raise the group's desired capacity by one to try another instance",
 		explanation: "The rollout launched new instances, and they disappeared before any became Ready. Probably an autoscaler terminated " +
-			"them because they did not register, and lowered the desired capacity. Quorate removes at most one old node until a new one has " +
-			"worked, so the rollout waits. If the launch template has changed, the rollout halts after the time in quorate.dev/ready-within.",
+			"them because they did not register, and lowered the desired capacity. Quorate terminates at most one old node before a " +
+			"new node has become Ready, so the rollout waits. If the rollout is for a new launch template, that template may be at " +
+			"fault. Quorate then stops waiting after quorate.dev/ready-within, and halts the rollout until you act.",
 	})
 )
 

@@ -31,9 +31,9 @@ func TestDescribe(t *testing.T) {
 		"a long clause ends before its cause": {
 			condition: Of(ZonesUnbalanced, "instance", "i-0a1ae8d218ceb8c39", "other", "i-0c643244e028889d3"),
 			want: Description{
-				Reason:  "instance i-0a1ae8d218ceb8c39 stays until i-0c643244e028889d3 has scale-in protection",
+				Reason:  "instance i-0a1ae8d218ceb8c39 is not terminated until i-0c643244e028889d3 has scale-in protection",
 				Who:     Service,
-				Details: "because Auto Scaling would terminate that one to balance the zones",
+				Details: "because Auto Scaling would otherwise terminate i-0c643244e028889d3 to balance the zones",
 			},
 		},
 		"the command of a remedy keeps the name that AWS knows": {

@@ -12,8 +12,8 @@ var (
 		remedy:      "{keep}; to undo {scope}, set quorate.dev/confirm: {confirm}",
 		shortRemedy: "commit it, or set quorate.dev/confirm: {confirm}",
 		explanation: "Someone changed a resource in AWS, so it no longer matches the manifests. Quorate asks before it undoes that, because " +
-			"quorate.dev/drift is set to report, or because the correction would terminate workers. To keep the change, add it to the " +
-			"manifest. To undo it, confirm the ID in the message.",
+			"quorate.dev/drift is set to report, or because the correction would terminate workers. To keep the change, add it to " +
+			"the manifest. To undo it, commit the confirmation ID from the message.",
 	})
 
 	DriftConflict = CodeDriftBlocked.define("DriftConflict", message{
@@ -27,9 +27,10 @@ var (
 	})
 
 	DriftForbidden = CodeDriftBlocked.define("DriftForbidden", message{
-		actor:  Author,
-		text:   "cannot correct drift made in AWS{by}: {fields}; {do}",
-		remedy: "run quorate plan",
+		actor:       Author,
+		text:        "cannot correct drift made in AWS{by}: {fields}; {do}",
+		remedy:      "run quorate plan, which says why the correction is refused, and what to do",
+		shortRemedy: "run quorate plan",
 		explanation: "Someone changed a resource in AWS, and Quorate cannot safely change it back. No part of the plan is applied. quorate " +
 			"plan says why the correction is refused, and what to do.",
 	})

@@ -17,7 +17,7 @@ var (
 	EtcdNeedsRoute = CodeEtcdFull.define("EtcdNeedsRoute", message{
 		actor:  Operator,
 		text:   "etcd {etcd} is full (NOSPACE), so new nodes could not be checked through Kubernetes: {do}",
-		remedy: "give Quorate a route to etcd (--proxy), or delete objects",
+		remedy: "give Quorate a route to etcd (--proxy), or delete Kubernetes objects to free space",
 		explanation: "A larger quota needs new control-plane nodes, and Quorate must check the etcd members of each. It normally reaches " +
 			"them by port forwarding through Kubernetes. But a new node cannot register while etcd is full, so Quorate needs another route.",
 	})
@@ -53,8 +53,8 @@ var (
 	EtcdQuotaPending = CodeEtcdRejectsWrites.define("EtcdQuotaPending", message{
 		actor: Service,
 		text:  "etcd {etcd} rejects writes (NOSPACE) until its quota of {quota} is rolled out; Quorate then disarms the alarm",
-		explanation: "The manifests raise the quota, and the control-plane nodes are being replaced to get it. The alarm stays until all " +
-			"have it, because a member with the old quota would raise the alarm again.",
+		explanation: "The manifests raise the quota, and the control-plane nodes are being replaced to apply it. Quorate disarms the alarm " +
+			"only when all members have the new quota, because a member with the old quota would raise the alarm again.",
 	})
 
 	EtcdReadOnly = CodeEtcdRejectsWrites.define("EtcdReadOnly", message{
@@ -118,9 +118,10 @@ var (
 	})
 
 	EtcdVolumeUnknown = CodeChangeGated.define("EtcdVolumeUnknown", message{
-		actor:       Operator,
-		text:        "no etcd volume was found for {group}, so terminating its instance may be unsafe",
-		remedy:      "check that its zone has a volume with the cluster's tag and k8s.io/etcd/NAME for each etcd cluster",
+		actor: Operator,
+		text:  "no etcd volume was found for {group}, so terminating its instance may be unsafe",
+		remedy: "check that its zone has a volume with the cluster's tag and the tag k8s.io/etcd/NAME, for each etcd cluster (such as " +
+			"main and events)",
 		explanation: "A control-plane group should have one volume in its zone for each etcd cluster.",
 	})
 )
@@ -193,9 +194,10 @@ var (
 		"Only one control-plane zone may be down at a time, and another has not recovered yet.")
 
 	ZoneInProgress = CodeZoneInProgress.define("ZoneInProgress", message{
-		actor:       Service,
-		text:        "work in {zones} is not finished, and etcd {etcd} must not lose two zones at a time",
-		explanation: "The next zone starts when the control plane in the current zone has recovered.",
+		actor: Service,
+		text:  "work in {zones} is not finished, and etcd {etcd} must not lose two zones at a time",
+		explanation: "Quorate changes the control plane one zone at a time. It starts on the next zone when the control-plane node in the " +
+			"named zone is healthy again.",
 	})
 
 	SeveralZonesAsked = CodeZoneInProgress.define("SeveralZonesAsked", message{
@@ -215,12 +217,12 @@ var (
 // The code EtcdHealthUnknown, and its messages.
 var (
 	CodeEtcdHealthUnknown = defineCode("EtcdHealthUnknown",
-		"No control-plane node is taken out while the health of another etcd member is unknown.")
+		"No control-plane node is replaced while the health of another etcd member is unknown.")
 
 	EtcdHealthUnknown = CodeEtcdHealthUnknown.define("EtcdHealthUnknown", message{
 		actor: Service,
 		text:  "the health of {members} of etcd {etcd} is unknown",
-		explanation: "Quorate terminates no control-plane instance while an etcd member on another one is unreachable, because quorum " +
+		explanation: "Quorate terminates no control-plane instance while an etcd member on another instance is unreachable, because quorum " +
 			"may depend on that member.",
 	})
 
@@ -274,7 +276,7 @@ var (
 
 // The code EtcdHealthy, and its messages.
 var (
-	CodeEtcdHealthy = defineCode("EtcdHealthy", "The quorum gate has found nothing against the next step.")
+	CodeEtcdHealthy = defineCode("EtcdHealthy", "etcd can keep quorum during the next step.")
 
 	EtcdHealthy = CodeEtcdHealthy.define("EtcdHealthy", message{
 		actor:       Service,
@@ -285,8 +287,8 @@ var (
 	EtcdMembersMayGo = CodeEtcdHealthy.define("EtcdMembersMayGo", message{
 		actor: Service,
 		text:  "{members} of etcd {etcd} can safely go down: {healthy} of {voters} members stay healthy, and quorum takes {majority}",
-		explanation: "This is the result of a successful check, and no warning. etcd keeps quorum without these members, so Quorate is " +
-			"allowed to replace their instance.",
+		explanation: "The quorum check has passed, and you need to do nothing. etcd keeps quorum without these members, so Quorate is allowed " +
+			"to replace their instance.",
 	})
 
 	DowntimeAllowed = CodeEtcdHealthy.define("DowntimeAllowed", message{
@@ -334,7 +336,7 @@ var (
 	EtcdMaintenanceFailed = CodeEtcdMaintenance.define("EtcdMaintenanceFailed", message{
 		actor:       Service,
 		text:        "cannot {operation} {what}: {why}",
-		remedy:      "read the log of the member's etcd-manager",
+		remedy:      "look for the cause in /var/log/etcd*.log on the member's node",
 		explanation: "The next reconcile tries again. A defragmentation needs free disk space for a copy of the data.",
 	})
 )

@@ -41,8 +41,8 @@ var (
 		text:   "its manifest is gone from the branch; nothing is destroyed or repaired: {do}",
 		remedy: "put it back, or hand the cluster back",
 		explanation: "The cluster's manifests were removed from Git. The cluster keeps running, because only the annotation " +
-			"quorate.dev/deletion deletes a cluster. Quorate still monitors it, but repairs nothing. To manage it with kops again, see " +
-			"docs/how-to/go-back-to-kops.md.",
+			"quorate.dev/deletion deletes a cluster. Quorate still monitors it, but repairs nothing. To hand it back, which means to " +
+			"manage it with kops again, see docs/how-to/go-back-to-kops.md.",
 	})
 
 	LeftByQuorate = CodeManifestGone.define("LeftByQuorate", message{
@@ -57,8 +57,8 @@ var (
 		actor:  Author,
 		text:   "its manifest is gone, but its deletion has not finished: AWS still has {resources} and {instances}; {do}",
 		remedy: "restore the folder to finish it",
-		explanation: "The cluster's folder was removed while the cluster was still being deleted. Quorate deletes resources only while " +
-			"the manifest is in Git.",
+		explanation: "The cluster's folder was removed while the cluster was still being deleted. Quorate deletes resources only while the " +
+			"manifest is in Git, so put the folder back until the deletion has finished.",
 	})
 
 	OrphansCluster = CodeManifestGone.define("OrphansCluster", message{
@@ -94,17 +94,19 @@ var (
 	CodeCommitUnsigned = defineCode("CommitUnsigned", "No trusted key has signed the commit. Sign it, or correct the trusted keys.")
 
 	CommitUnsigned = CodeCommitUnsigned.define("CommitUnsigned", message{
-		actor:       Author,
-		text:        "commit {commit} is not signed; {do}",
-		remedy:      "push a signed commit",
-		explanation: "The service applies the head only if a key in --trusted-keys-file has signed it. Repairs continue.",
+		actor:  Author,
+		text:   "commit {commit} is not signed; {do}",
+		remedy: "push a signed commit",
+		explanation: "The service applies the branch's latest commit only if a key in --trusted-keys-file has signed it. Failed nodes are " +
+			"still replaced.",
 	})
 
 	SignatureRefused = CodeCommitUnsigned.define("SignatureRefused", message{
-		actor:       Author,
-		text:        "commit {commit} {why}; {do}",
-		remedy:      "sign with a trusted key",
-		explanation: "The signature is invalid, or its key has expired, is revoked or is not in --trusted-keys-file. Repairs continue.",
+		actor:  Author,
+		text:   "commit {commit} {why}; {do}",
+		remedy: "sign with a trusted key",
+		explanation: "The signature is invalid, or its key has expired, is revoked or is not in --trusted-keys-file. The commit is not " +
+			"applied, but failed nodes are still replaced.",
 	})
 
 	SignaturesUnchecked = CodeCommitUnsigned.define("SignaturesUnchecked", message{
@@ -195,8 +197,8 @@ var (
 	CommitOvertaken = CodeCommitSuperseded.define("CommitOvertaken", message{
 		actor: Service,
 		text:  "{holder} was applying commit {newer}, which is newer than {commit}; the next poll of the repository fetches it",
-		explanation: "Another Quorate process has worked on a newer commit than this one has fetched. Quorate never applies an older commit " +
-			"over a newer one, so it waits until it has that commit too.",
+		explanation: "Another Quorate process has worked on a newer commit than this process has fetched. Quorate never applies an older " +
+			"commit over a newer one, so it waits until it has that commit too.",
 	})
 
 	NeverPlanned = CodeCommitSuperseded.define("NeverPlanned", message{

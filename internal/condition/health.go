@@ -54,9 +54,10 @@ var (
 	CodeControlPlaneMissing = defineCode("ControlPlaneMissing", "The cluster has no control-plane group in AWS.")
 
 	ControlPlaneMissing = CodeControlPlaneMissing.define("ControlPlaneMissing", message{
-		actor:  Operator,
-		text:   "the cluster has no control plane",
-		remedy: "run quorate plan",
+		actor:       Operator,
+		text:        "the cluster has no control plane",
+		remedy:      "run quorate plan to see what Quorate would create again, and whether you must confirm that first",
+		shortRemedy: "run quorate plan",
 		explanation: "AWS has no Auto Scaling group for the control plane. Someone has deleted the groups, or the " +
 			"cluster.",
 	})
@@ -128,8 +129,8 @@ var (
 		text:  "the route to {destination} in {table} is a blackhole for {nodes} in {zones}, because {target} is not available",
 		remedy: "if a subnet's egress names {target}, start it or commit one that works; " +
 			"otherwise wait for the next drift check, or restore the route now with quorate apply",
-		explanation: "The route table is the cluster's. Its nodes reach nothing outside the VPC by this route, so they may fail to pull " +
-			"images, and new ones may fail to join.",
+		explanation: "The route table belongs to the cluster. The nodes that use it reach nothing outside the VPC by this route, so they may " +
+			"fail to pull images, and new ones may fail to join.",
 	})
 
 	ForeignRouteBlackhole = CodeRouteBlackhole.define("ForeignRouteBlackhole", message{
@@ -194,10 +195,11 @@ var (
 	CodeWorkersMissing = defineCode("WorkersMissing", "A group has fewer instances than it should. Find out what keeps it from launching them.")
 
 	WorkersMissing = CodeWorkersMissing.define("WorkersMissing", message{
-		actor:       Operator,
-		text:        "{group} has only {count} of {least} instances",
-		remedy:      "run aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {group}",
-		explanation: "Auto Scaling has not launched the missing instances, for example for lack of capacity.",
+		actor:  Operator,
+		text:   "{group} has only {count} of {least} instances",
+		remedy: "run aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {group}",
+		explanation: "Auto Scaling has not launched the missing instances, for example for lack of capacity. In the output of the command, " +
+			"StatusMessage says why a launch has failed.",
 	})
 
 	GroupDeleted = CodeWorkersMissing.define("GroupDeleted", message{
@@ -236,7 +238,8 @@ var (
 	HealthStale = CodeHealthStale.define("HealthStale", message{
 		actor:       Operator,
 		text:        "the cluster has not been observed for {age}",
-		remedy:      "read the service's log",
+		remedy:      "look for errors about this cluster in the service's log",
+		shortRemedy: "read the service's log",
 		explanation: "The service probes each cluster every 30 seconds. The latest result is too old to rely on.",
 	})
 )
@@ -253,16 +256,18 @@ var (
 	})
 
 	DrainNeedsKubernetes = CodeHealthNoAccess.define("DrainNeedsKubernetes", message{
-		actor:       Operator,
-		text:        "the workers of {group} cannot be drained without access to Kubernetes; {do}",
-		remedy:      "give --keys-from-state or --kubeconfig, or set quorate.dev/cloud-only: \"true\" on the Cluster",
-		explanation: "Quorate terminates no running worker that it cannot drain, unless the manifests allow that.",
+		actor:  Operator,
+		text:   "the workers of {group} cannot be drained without access to Kubernetes; {do}",
+		remedy: "give --keys-from-state or --kubeconfig, or set quorate.dev/cloud-only: \"true\" on the Cluster",
+		explanation: "Quorate drains a worker through the Kubernetes API before it terminates the instance. With quorate.dev/cloud-only, it " +
+			"terminates workers without draining them, so their pods stop without an eviction.",
 	})
 
 	LabelsNeedKubernetes = CodeHealthNoAccess.define("LabelsNeedKubernetes", message{
-		actor:  Operator,
-		text:   "the nodes of {group} cannot get their new labels without access to Kubernetes; {do}",
-		remedy: "give --keys-from-state or --kubeconfig, or have them replaced with quorate.dev/cloud-only: \"true\" on the Cluster",
+		actor: Operator,
+		text:  "the nodes of {group} cannot get their new labels without access to Kubernetes; {do}",
+		remedy: "give --keys-from-state or --kubeconfig, or have the nodes replaced without a drain by setting quorate.dev/cloud-only: " +
+			"\"true\" on the Cluster",
 		explanation: "Quorate changes the labels of running nodes through the Kubernetes API, and checks there that their pods stay " +
 			"healthy. It cannot leave this to kops-controller, which never removes a label.",
 	})

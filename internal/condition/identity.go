@@ -50,9 +50,10 @@ var (
 		"etcd data is gone. Restore a backup, or confirm that the member or the cluster starts empty.")
 
 	EtcdVolumeLost = CodeEtcdVolumeLost.define("EtcdVolumeLost", message{
-		actor:  Author,
-		text:   "{volume}, which had the data of this etcd member, is gone; {do}",
-		remedy: "{restore}for an empty volume, set quorate.dev/confirm: {confirm}",
+		actor:       Author,
+		text:        "{volume}, which had the data of this etcd member, is gone; {do}",
+		remedy:      "{restore}to give the member an empty volume, set quorate.dev/confirm: {confirm}",
+		shortRemedy: "{restore}for an empty volume, set quorate.dev/confirm: {confirm}",
 		explanation: "Quorate creates a new, empty volume in its place only when you confirm the loss. The member then copies the data " +
 			"from the others. If most members have lost their volumes, restore a backup instead: see docs/how-to/restore-etcd.md.",
 	})

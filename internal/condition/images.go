@@ -18,9 +18,10 @@ var (
 	})
 
 	ImageNotRun = CodeWaitingForOtherClusters.define("ImageNotRun", message{
-		actor:  Author,
-		text:   "no node of {cluster} has run image {ami}; {do}",
-		remedy: "start a node with it there, or put an AMI ID in spec.image",
+		actor:       Author,
+		text:        "no node of {cluster} has run image {ami}; {do}",
+		remedy:      "launch a node with that image in {cluster}, or put an AMI ID in spec.image",
+		shortRemedy: "start a node with it there, or put an AMI ID in spec.image",
 		explanation: "This cluster gets a new AMI only after an earlier environment, such as staging, has tested it. There, the groups with " +
 			"that image are empty or still have their old nodes, so nothing has tested it yet.",
 	})
@@ -41,7 +42,7 @@ var (
 var ImageNotPromoted = CodeImageOutdated.define("ImageNotPromoted", message{
 	actor:  Author,
 	text:   "newer image {ami} exists for {groups}; {cluster} must test it first; {do}",
-	remedy: "set quorate.dev/refresh-image to any new value in {cluster}, and then here",
+	remedy: "set quorate.dev/refresh-image to any new value in {cluster}, and then in this cluster",
 	explanation: "This cluster gets only AMIs that an earlier environment, such as staging, has run. So setting " +
 		"quorate.dev/refresh-image here changes nothing until the named cluster has the new AMI.",
 })

@@ -40,7 +40,7 @@ var (
 		text:  "the API uses a network load balancer, and kops has deprecated Classic ones; {do}",
 		remedy: "keep api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete the network " +
 			"load balancer by hand)",
-		goal:        "to have a Classic one all the same, create a second cluster",
+		goal:        "if you need a Classic load balancer, create a second cluster",
 		explanation: "A cluster cannot migrate back to a Classic load balancer.",
 	})
 
@@ -96,9 +96,9 @@ var (
 
 	EtcdClusterAdded = CodeChangeForbidden.define("EtcdClusterAdded", message{
 		actor:  Author,
-		text:   "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first; {do}",
+		text:   "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first new node; {do}",
 		remedy: "remove {etcd} from etcdClusters: an etcd cluster cannot be added to a running cluster",
-		goal:   "to have it, create a second cluster, and move the workloads",
+		goal:   "to use another etcd cluster, create a second cluster, and move the workloads",
 		explanation: "The change adds an entry to etcdClusters of a running cluster. The first replaced node would have the only member of " +
 			"the new etcd cluster. It would never become healthy, so the rollout could not continue.",
 	})
@@ -166,10 +166,11 @@ var (
 	})
 
 	MemberNotReplaceable = CodeChangeForbidden.define("MemberNotReplaceable", message{
-		actor:  Author,
-		text:   "{volume} cannot be replaced, because etcd has fewer than three members; {do}",
-		remedy: "remove it from quorate.dev/replace-volume; if its data is damaged, restore a backup (https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md)",
-		goal:   "to replace it, first grow the control plane to three nodes",
+		actor: Author,
+		text:  "{volume} cannot be replaced, because etcd has fewer than three members; {do}",
+		remedy: "remove the volume from quorate.dev/replace-volume; if its data is damaged, restore a backup " +
+			"(https://github.com/quorate/quorate/blob/main/docs/how-to/restore-etcd.md)",
+		goal: "to replace it, first grow the control plane to three nodes",
 		explanation: "quorate.dev/replace-volume asks to give an etcd member an empty volume. The member would have to copy its data from " +
 			"the others, and they must keep quorum without it. That needs at least three members.",
 	})
@@ -252,7 +253,7 @@ var (
 		text: "AWS cannot change this setting of a volume, and an etcd volume is never replaced in a cluster of fewer than three members, " +
 			"or to remove encryption; {do}",
 		remedy: "undo your edit of {field} in etcdMembers",
-		goal:   "to change anything but the removal of encryption, first grow the control plane to three nodes",
+		goal:   "to change the setting (except to remove encryption), first grow the control plane to three nodes",
 		explanation: "The change edits a setting of an etcd volume that AWS fixes at creation. Quorate would have to give the member a new, " +
 			"empty volume, and let it copy the data from the other members. That needs at least three members, and Quorate never does it to " +
 			"remove encryption. See docs/how-to/replace-an-etcd-member.md.",
@@ -262,11 +263,11 @@ var (
 		actor:  Author,
 		text:   "AWS cannot shrink a volume; {do}",
 		remedy: "set volumeSize in etcdMembers to at least the volume's current size",
-		goal: "to get a smaller one, have three or more members, and list a volume that was enlarged outside Git in " +
+		goal: "to get a smaller volume, etcd needs three or more members; if the volume was enlarged outside Git, also list it in " +
 			"quorate.dev/replace-volume",
-		explanation: "volumeSize in the manifest is smaller than the etcd volume in AWS, and EBS volumes can only grow. If etcd has three " +
-			"or more members, Quorate can replace the volume with a smaller one. If someone enlarged the volume in AWS, that also needs its " +
-			"ID in quorate.dev/replace-volume.",
+		explanation: "volumeSize in the manifest is smaller than the etcd volume in AWS, and EBS volumes can only grow. If etcd has three or " +
+			"more members, Quorate can replace the volume with a smaller one. If someone enlarged the volume in AWS, you must also " +
+			"list its volume ID in quorate.dev/replace-volume.",
 	})
 
 	VolumeTooSmall = CodeChangeForbidden.define("VolumeTooSmall", message{
@@ -364,9 +365,10 @@ var (
 	})
 
 	StoppedCannotChange = CodeChangeNeedsSteps.define("StoppedCannotChange", message{
-		actor:  Author,
-		text:   "the versions of Kubernetes and etcd, and the members of etcd, change only while the cluster runs; {do}",
-		remedy: "make this change before the stop or after the start",
+		actor:       Author,
+		text:        "the versions of Kubernetes and etcd, and the members of etcd, change only while the cluster runs; {do}",
+		remedy:      "make this change before you stop the cluster, or after you have started it again",
+		shortRemedy: "make this change before the stop or after the start",
 		explanation: "The manifests scale the cluster to zero, and also change a version or the members of etcd. Quorate makes such a " +
 			"change one control-plane node at a time, and needs the other nodes to be healthy.",
 	})
@@ -381,8 +383,8 @@ var (
 
 	ReplacedWhileInUse = CodeChangeNeedsSteps.define("ReplacedWhileInUse", message{
 		actor:  Author,
-		text:   "it would be replaced, but {user} uses it and is not in the manifests; {do}",
-		remedy: "revert the change, or first have its owner point it to something else",
+		text:   "this resource would be replaced, but {user} uses it and is not in the manifests; {do}",
+		remedy: "revert the change, or first have the owner of {user} point it to something else",
 		explanation: "The change needs a new resource with a new ID, as when a NAT gateway gets another subnet or Elastic IP. Something " +
 			"outside the manifests, such as another team's route, still points to the old one. Quorate would not update that route, so it " +
 			"would drop its traffic.",
@@ -453,9 +455,10 @@ var (
 	})
 
 	BalancersEmptied = CodeRiskUnconfirmed.define("BalancersEmptied", message{
-		actor:  Author,
-		text:   "no target would be left in {balancers}",
-		remedy: "list it under externalLoadBalancers of a group that has nodes, or set quorate.dev/confirm: {confirm}",
+		actor:       Author,
+		text:        "no target would be left in {balancers}",
+		remedy:      "list the load balancer under externalLoadBalancers of a group that has nodes, or set quorate.dev/confirm: {confirm}",
+		shortRemedy: "list it under externalLoadBalancers of a group that has nodes, or set quorate.dev/confirm: {confirm}",
 		explanation: "The change leaves a load balancer without workers to send traffic to. It deletes, renames, detaches or scales to zero " +
 			"the last group behind that load balancer. A new or renamed group is attached only to the load balancers in its own manifest, " +
 			"even if another tool attached more to the old group.",
@@ -491,8 +494,8 @@ var (
 		remedy:      "push that history again, or run quorate apply --confirm {id}",
 		shortRemedy: "see quorate status",
 		explanation: "Either the branch's whole history was replaced, or another repository has taken the name of yours. Quorate applies " +
-			"nothing from it until you confirm. The ID works only on the command line, because the owner of another repository could commit " +
-			"an annotation too.",
+			"nothing from it until you confirm. The confirmation ID works only on the command line, because the owner of another " +
+			"repository could commit an annotation too.",
 	})
 )
 
@@ -517,7 +520,7 @@ var (
 	NotAdoptable = CodeResourceConflict.define("NotAdoptable", message{
 		actor:  Operator,
 		text:   "AWS cannot {change}; {do}",
-		remedy: "remove the cluster's tags from it, and Quorate creates a correct one",
+		remedy: "remove the cluster's tags from this resource, and Quorate creates a correct one",
 		explanation: "A resource has the cluster's tags, but was created by hand or by another tool. It differs from what kops would " +
 			"create, in a setting that AWS cannot change later. Once it has lost the tags, Quorate leaves it alone.",
 	})
@@ -563,8 +566,8 @@ var (
 	ElasticIPTaken = CodeResourceConflict.define("ElasticIPTaken", message{
 		actor:       Author,
 		text:        "{address} is also the address of {gateway}; {do}",
-		remedy:      "give each zone's egress an Elastic IP of its own, or name the other gateway by its ID",
-		explanation: "Two NAT gateways cannot share an address. The second would fail, and its zone would have no way out.",
+		remedy:      "give each zone's egress an Elastic IP of its own, or name the other gateway by its NAT gateway ID",
+		explanation: "Two NAT gateways cannot share an address. The second would fail, and its zone would have no route to the internet.",
 	})
 
 	DeletionBlocked = CodeResourceConflict.define("DeletionBlocked", message{
@@ -612,7 +615,8 @@ var (
 
 // The code APIAccessChanges, and its messages.
 var (
-	CodeAPIAccessChanges = defineCode("APIAccessChanges", "The change is applied, but some clients lose the Kubernetes API. Move them.")
+	CodeAPIAccessChanges = defineCode("APIAccessChanges",
+		"The change is applied, but some clients lose the Kubernetes API. Reconfigure them as the message says.")
 
 	APICertificateAdded = CodeAPIAccessChanges.define("APICertificateAdded", message{
 		actor: Operator,
@@ -658,7 +662,8 @@ var (
 		text:   "{fields}; {do}",
 		remedy: "add it to Git, or to quorate.dev/remove-unmanaged",
 		explanation: "An Auto Scaling group has the cluster's tags, but was never in a manifest that Quorate applied. Quorate neither " +
-			"upgrades nor deletes it. To ignore it, add AutoscalingGroup/NAME=Ignore to quorate.dev/lifecycle-overrides.",
+			"upgrades nor deletes it. To have it deleted, list it in quorate.dev/remove-unmanaged. To ignore it, add " +
+			"AutoscalingGroup/NAME=Ignore to quorate.dev/lifecycle-overrides.",
 	})
 )
 
@@ -770,7 +775,7 @@ var (
 	RulesOverridden = CodeChangeExplained.define("RulesOverridden", message{
 		actor: Service,
 		text:  "windows, freezes and the order of environments are overridden for each plan that quorate.dev/confirm names",
-		explanation: "quorate.dev/confirm has the ID that marks this cluster's plan as urgent, which begins with now-. So this plan does " +
-			"not wait for a maintenance window, the end of a freeze, or an earlier environment such as staging.",
+		explanation: "quorate.dev/confirm has the confirmation ID that marks this cluster's plan as urgent, which begins with now-. So this " +
+			"plan does not wait for a maintenance window, the end of a freeze, or an earlier environment such as staging.",
 	})
 )

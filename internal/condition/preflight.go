@@ -64,14 +64,14 @@ var (
 
 	SharedResourceMissing = CodeReferenceInvalid.define("SharedResourceMissing", message{
 		actor:       Author,
-		text:        "the manifest references it, but it does not exist in this region; {do}",
+		text:        "the manifest references this resource, but it does not exist in this region; {do}",
 		remedy:      "correct the reference, or remove it",
 		explanation: "The manifest names an existing VPC, subnet, gateway or key pair. The ID or name is wrong, or the resource was deleted.",
 	})
 
 	SharedResourceDiffers = CodeReferenceInvalid.define("SharedResourceDiffers", message{
 		actor:  Author,
-		text:   "the manifest references it by ID, so Quorate does not change it, but its settings in AWS differ; {do}",
+		text:   "the manifest references this resource by ID, so Quorate does not change it, but its settings in AWS differ; {do}",
 		remedy: "correct the manifest",
 		explanation: "The manifest uses an existing AWS resource by its ID, and describes it with other settings than it has. Such a " +
 			"resource is managed outside Quorate, so the manifest must match it.",
@@ -163,9 +163,10 @@ var (
 	})
 
 	KeyDisabled = CodePrerequisiteMissing.define("KeyDisabled", message{
-		actor:       Operator,
-		text:        "KMS key {key} is {state}, and no disk can be encrypted with it; {do}",
-		remedy:      "enable it again, or choose another: aws kms enable-key --key-id {id}",
+		actor: Operator,
+		text:  "KMS key {key} is {state}, and no disk can be encrypted with it; {do}",
+		remedy: "choose another key, or run aws kms enable-key --key-id {id}; if the key is pending deletion, first run aws kms " +
+			"cancel-key-deletion --key-id {id}",
 		explanation: "EBS uses only enabled keys.",
 	})
 
@@ -187,7 +188,7 @@ var (
 
 	LifecycleDependencyMissing = CodePrerequisiteMissing.define("LifecycleDependencyMissing", message{
 		actor:  Operator,
-		text:   "it needs {resource}, which does not exist and has the lifecycle override {override}; {do}",
+		text:   "this resource needs {resource}, which does not exist and has the lifecycle override {override}; {do}",
 		remedy: "ask its owner to create it, or remove the override",
 		explanation: "A resource in the plan depends on another that does not exist. Quorate does not create the missing resource, because " +
 			"quorate.dev/lifecycle-overrides leaves it to someone else.",
@@ -210,7 +211,7 @@ var (
 		actor: Operator,
 		text: "a quota is too low: the account has a quota of {limit} {what} in {region} and uses {used}, so there is no room for " +
 			"{more} more; {do}",
-		remedy:      "ask AWS to raise the quota {quota} of {service}, or remove some",
+		remedy:      "ask AWS to raise the quota {quota} of {service}, or free some of what the account uses",
 		explanation: "The plan would exceed an AWS service quota and fail partway through.",
 	})
 

@@ -36,9 +36,9 @@ var (
 	ControlPlaneScaled = CodeGroupMisconfigured.define("ControlPlaneScaled", message{
 		actor: Operator,
 		text:  "the group is scaled to {count} instances, and AWS could terminate the one with the etcd volumes; {do}",
-		remedy: "lower the group's minimum (aws autoscaling update-auto-scaling-group --min-size 1), then terminate each instance " +
-			"that has no etcd volume attached: aws autoscaling terminate-instance-in-auto-scaling-group " +
-			"--should-decrement-desired-capacity --instance-id ID",
+		remedy: "set the minimum size of this zone's control-plane group to 1 in Auto Scaling, then terminate each instance that has no " +
+			"etcd volume attached: aws autoscaling terminate-instance-in-auto-scaling-group --should-decrement-desired-capacity " +
+			"--instance-id INSTANCE_ID",
 		explanation: "A user or an autoscaler has scaled a control-plane group up.",
 	})
 )
@@ -79,13 +79,15 @@ var (
 		"A node seems broken, but Quorate has too little evidence to replace it. Check it, and terminate it if it is broken.")
 
 	NodeInDoubt = CodeNodeInDoubt.define("NodeInDoubt", message{
-		actor:      Operator,
-		text:       "{what}; {doubt}. One failed check is not enough to replace it: {do}",
-		remedy:     "check how Quorate reaches it (--kubeconfig, --proxy), or terminate the instance if you know that it is broken",
+		actor: Operator,
+		text:  "{what}; {doubt}. One failed check is not enough to replace it: {do}",
+		remedy: "look into the failed check; if the node does not answer, check how Quorate reaches it (--kubeconfig, --proxy), or " +
+			"terminate the instance if you know that it is broken",
 		safeRemedy: "check how Quorate reaches it (--kubeconfig, --proxy), or log in to it and repair what /var/log/etcd*.log reports",
-		explanation: "The instance may be healthy and only unreachable from Quorate. Quorate replaces it when two independent health " +
-			"checks fail. If the disk of a member is full, commit a larger volumeSize. If its data is damaged, use " +
-			"quorate.dev/replace-volume.",
+		explanation: "One health check of this control-plane node fails, and no other confirms it. The node may be healthy, and only " +
+			"unreachable from Quorate or from its load balancer. A word such as unused or unhealthy is the node's state in the named " +
+			"target group. Quorate replaces it when two independent health checks fail. If the disk of a member is full, commit a " +
+			"larger volumeSize. If its data is damaged, use quorate.dev/replace-volume.",
 	})
 
 	WorkerNotReady = CodeNodeInDoubt.define("WorkerNotReady", message{
@@ -93,8 +95,9 @@ var (
 		text:  "instance {instance} of {group} {why}; {doubt}; {do}",
 		remedy: "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}; " +
 			"if its successor fails too, revert the last change to the group's image or instance types",
-		explanation: "This worker seems broken, but Quorate does not replace it by itself. It does so only if the instance is new, two " +
-			"independent health checks fail, and none reports it healthy. A rollout that needs this worker's capacity waits.",
+		explanation: "This worker seems broken, but Quorate does not replace it by itself. Quorate replaces a worker only if the instance is " +
+			"new, two independent health checks fail, and no check reports it healthy. A rollout that needs this worker's capacity " +
+			"waits.",
 	})
 )
 

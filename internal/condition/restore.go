@@ -7,17 +7,19 @@ var (
 	CodeBackupStale = defineCode("BackupStale", "etcd-manager is not writing backups. Read its log.")
 
 	BackupStale = CodeBackupStale.define("BackupStale", message{
-		actor:  Operator,
-		text:   "the newest backup of etcd {etcd} is from {time}; {do}",
-		remedy: "check etcd-manager's log",
-		explanation: "The backup is older than two hours, and than twice the manifest's backupInterval. By default, etcd-manager writes " +
-			"one every 15 minutes while etcd has a leader.",
+		actor:       Operator,
+		text:        "the newest backup of etcd {etcd} is from {time}; {do}",
+		remedy:      "check etcd-manager's log for backup errors: /var/log/etcd*.log on the control-plane nodes",
+		shortRemedy: "check etcd-manager's log",
+		explanation: "The newest backup is more than two hours old. It is also older than twice the manifest's backupInterval, so backups " +
+			"have been missed. By default, etcd-manager writes one every 15 minutes while etcd has a leader.",
 	})
 
 	BackupMissing = CodeBackupStale.define("BackupMissing", message{
-		actor:  Operator,
-		text:   "etcd {etcd} has no backup in {store}; {do}",
-		remedy: "check etcd-manager's log",
+		actor:       Operator,
+		text:        "etcd {etcd} has no backup in {store}; {do}",
+		remedy:      "check etcd-manager's log for backup errors: /var/log/etcd*.log on the control-plane nodes",
+		shortRemedy: "check etcd-manager's log",
 		explanation: "By default, etcd-manager writes a backup every 15 minutes. The usual cause is that the control-plane nodes lack " +
 			"permission to write to the bucket.",
 	})
@@ -28,9 +30,10 @@ var (
 	CodeBackupCorrupt = defineCode("BackupCorrupt", "The newest backup cannot be restored. Check the others.")
 
 	BackupCorrupt = CodeBackupCorrupt.define("BackupCorrupt", message{
-		actor:  Operator,
-		text:   "backup {backup} of etcd {etcd} is corrupt: {why}; {do}",
-		remedy: "run quorate backups",
+		actor:       Operator,
+		text:        "backup {backup} of etcd {etcd} is corrupt: {why}; {do}",
+		remedy:      "run quorate backups to see which other backups exist",
+		shortRemedy: "run quorate backups",
 		explanation: "The backup cannot be restored. Quorate verifies each newer backup until one is good. If those are corrupt too, " +
 			"the database of etcd's leader may be damaged.",
 	})
@@ -66,15 +69,15 @@ var (
 		actor:  Author,
 		text:   "{why}; {do}",
 		remedy: "{otherwise}set quorate.dev/confirm: {confirm}",
-		explanation: "The Cluster has quorate.dev/restore, but no valid confirmation ID for that restore. An ID is for one backup and the " +
-			"current etcd volumes. It expires after four hours, or when etcd loses or regains quorum. Until you confirm or remove the " +
-			"annotation, no other change is applied, but failed nodes are still replaced.",
+		explanation: "The Cluster has quorate.dev/restore, but no valid confirmation ID for that restore. A confirmation ID is valid for one " +
+			"backup and the current etcd volumes. It expires after four hours, or when etcd loses or regains quorum. Until you " +
+			"confirm or remove the annotation, no other change is applied, but failed nodes are still replaced.",
 	})
 
 	RestoreKeepsZones = CodeRestoreUnconfirmed.define("RestoreKeepsZones", message{
 		actor:  Author,
-		text:   "the restore in progress has its etcd volumes in other zones; {do}",
-		remedy: "to start over in the new zones, confirm a new ID from quorate backups",
+		text:   "the restore in progress has its etcd volumes in other zones than the manifests now name; {do}",
+		remedy: "to start over in the new zones, run quorate backups, and commit the new confirmation ID that it prints",
 		explanation: "A commit has moved control-plane nodes to other zones during a restore of etcd. The restore has already created its " +
 			"volumes in the old zones, and cannot move them.",
 	})
@@ -96,8 +99,8 @@ var (
 		actor:  Author,
 		text:   "the backup of etcd {etcd} is corrupt ({why}); {do}",
 		remedy: "choose another backup",
-		explanation: "Quorate verifies every backup before it stops the control plane. Nothing was changed. To verify the same backup " +
-			"again, confirm a new ID from quorate backups.",
+		explanation: "Quorate verifies every backup before it stops the control plane. Nothing was changed. To verify the same backup again, " +
+			"run quorate backups, and commit the new confirmation ID that it prints.",
 	})
 
 	RestoreBackupGone = CodeRestoreNoBackup.define("RestoreBackupGone", message{
@@ -142,14 +145,16 @@ var (
 	RestoreCannotLaunch = CodeRestoreImpossible.define("RestoreCannotLaunch", message{
 		actor:       Author,
 		text:        "the control plane could not start again: {why}",
-		remedy:      "run quorate plan",
+		remedy:      "run quorate plan, and fix what keeps the control-plane nodes from launching",
+		shortRemedy: "run quorate plan",
 		explanation: "A restore terminates all control-plane nodes. It begins only if most of them can be launched again, on new volumes.",
 	})
 
 	RestoreLacksVolumes = CodeRestoreImpossible.define("RestoreLacksVolumes", message{
-		actor:  Operator,
-		text:   "the restore has not begun, because AWS has not provided the new volume {volumes}; {do}",
-		remedy: "check the EBS quotas, and that Quorate's role may use the volume's KMS key; then confirm with a new ID from quorate backups",
+		actor: Operator,
+		text:  "the restore has not begun, because AWS has not provided the new volume {volumes}; {do}",
+		remedy: "check the EBS quotas, and that Quorate's role may use the volume's KMS key; then run quorate backups, and commit the " +
+			"new confirmation ID that it prints",
 		explanation: "The restore has not begun, and the control plane is as it was. A restore first creates new etcd volumes, and AWS did " +
 			"not deliver them. If the role may not use a volume's KMS key, EC2 accepts the request, and then fails or discards the volume. An " +
 			"encrypted volume that names no key uses the account's default key.",
@@ -171,8 +176,8 @@ var (
 	RestoreOverdue = CodeRestoreOverdue.define("RestoreOverdue", message{
 		actor: Operator,
 		text:  "the restore has made no progress for {for} ({why}); {do}",
-		remedy: "read /var/log/etcd.log on the control-plane nodes, and terminate any that hangs; to start " +
-			"over, confirm a new ID from quorate backups",
+		remedy: "read /var/log/etcd.log on the control-plane nodes, and terminate any that hangs; to start over, run quorate backups, " +
+			"and commit the new confirmation ID that it prints",
 		explanation: "Quorate keeps waiting. The volumes from before the restore are kept. A new confirmation restarts the restore, " +
 			"with the launch templates of the commit that contains it.",
 	})
@@ -228,8 +233,8 @@ var (
 		actor: AWS,
 		text:  "restore 2/3, starting the control plane: waiting for {what}",
 		explanation: "The control plane starts on new, empty volumes, and the first member gets its volume before the others. Most " +
-			"control-plane zones must be up for that. If they are not, make one commit that moves the nodes to other zones and confirms a new " +
-			"ID from quorate backups.",
+			"control-plane zones must be up for that. If they are not, make one commit that moves the nodes to other zones and has a " +
+			"new confirmation ID from quorate backups.",
 	})
 
 	RestoreRunning = CodeRestoreProgress.define("RestoreRunning", message{

@@ -9,7 +9,7 @@ var (
 
 	ForkNotPlanned = CodeForkNotPlanned.define("ForkNotPlanned", message{
 		actor:       Reviewer,
-		text:        "it comes from a fork, so it is not planned yet: {do}",
+		text:        "the pull request comes from a fork, so it is not planned yet: {do}",
 		remedy:      "have a user with write access comment /quorate plan",
 		explanation: "A plan reveals details of the AWS account, so pull requests from forks are planned only on request.",
 	})
@@ -51,7 +51,7 @@ var (
 
 	PullRequestUnrelated = CodeMergeConflict.define("PullRequestUnrelated", message{
 		actor:       Author,
-		text:        "it shares no history with {base}: {do}",
+		text:        "the pull request shares no history with {base}: {do}",
 		remedy:      "rebase it onto {base}",
 		explanation: "A plan needs a common ancestor of the two branches.",
 	})
@@ -147,7 +147,7 @@ var (
 // The code NotApproved, and its messages.
 var (
 	CodeNotApproved = defineCode("NotApproved",
-		"A commit has reached the branch without its approvals, so the cluster stays at its last authorised manifests.")
+		"A commit has reached the branch without its approvals, so the cluster stays at its last authorized manifests.")
 
 	NotApproved = CodeNotApproved.define("NotApproved", message{
 		actor:       Author,
@@ -155,8 +155,8 @@ var (
 		remedy:      "revert it, merge an approved pull request for this cluster, or run quorate apply --confirm {id}",
 		shortRemedy: "revert it, or get it approved",
 		explanation: "The commit reached the branch without the approvals that quorate.yaml requires, so the cluster stays at its last " +
-			"authorized manifests. Quorate still repairs nodes, obeys a pause, and adds workers. The ID works only on the command line, " +
-			"because whoever pushed the commit could push an annotation too.",
+			"authorized manifests. Quorate still repairs nodes, obeys a pause, and adds workers. The confirmation ID works only on " +
+			"the command line, because whoever pushed the commit could push an annotation too.",
 	})
 
 	RulesNotApproved = CodeNotApproved.define("RulesNotApproved", message{
@@ -172,7 +172,7 @@ var (
 		actor: Service,
 		text:  "the approvals of commit {commit} cannot be checked yet: {why}",
 		explanation: "Before it applies a commit, the service reads its approvals from the Git host. That has failed, and it asks again at " +
-			"each poll. If you cannot wait, run quorate apply, and confirm the ID that it prints.",
+			"each poll. If you cannot wait, run quorate apply, and pass the confirmation ID that it prints to --confirm.",
 	})
 )
 
@@ -182,10 +182,11 @@ var (
 		"The Git host may allow a merge without the approvals. Protect the branch.")
 
 	ApprovalsNotEnforced = CodeApprovalsNotEnforced.define("ApprovalsNotEnforced", message{
-		actor:       Operator,
-		text:        "{branch} accepts merges without approvals: it does not require {status}; {do}",
-		remedy:      "require it, and forbid pushes",
-		explanation: "A pull request can be merged without its approvals. Quorate does not apply it, and its clusters are then blocked.",
+		actor:  Operator,
+		text:   "{branch} accepts merges without approvals: it does not require {status}; {do}",
+		remedy: "require it, and forbid pushes",
+		explanation: "A pull request can be merged without its approvals. Quorate does not apply it, and its clusters are then blocked. In " +
+			"the branch protection of the Git host, require the named status, and forbid direct pushes.",
 	})
 
 	ApprovalsNeedHost = CodeApprovalsNotEnforced.define("ApprovalsNeedHost", message{
@@ -210,10 +211,11 @@ var (
 		"The service cannot review pull requests. Fix the error, and do not rely on their statuses until then.")
 
 	ReviewsStopped = CodeReviewsFailing.define("ReviewsStopped", message{
-		actor:       Operator,
-		text:        "pull requests are not being reviewed: {why}; {do}",
-		remedy:      "check the Git host and its token",
-		explanation: "Quorate cannot list the pull requests or the merge queue. New commits get no plan, and old statuses stand.",
+		actor:  Operator,
+		text:   "pull requests are not being reviewed: {why}; {do}",
+		remedy: "check the Git host and its token",
+		explanation: "Quorate cannot list the pull requests or the merge queue. New commits get no plan, and existing commit statuses are not " +
+			"updated.",
 	})
 
 	ReviewFailing = CodeReviewsFailing.define("ReviewFailing", message{

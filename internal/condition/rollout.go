@@ -70,8 +70,8 @@ var (
 		text:          "{why}",
 		remedy:        "revert the change, let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "let the load balancer reach the new nodes, or set quorate.dev/ignore-health: {id}",
-		explanation: "Within an hour of a write by Quorate, a load balancer has lost healthy targets, and has not got them back in time. The " +
-			"cluster is Degraded and the commit fails until it has recovered, or until fewer nodes or pods are wanted.",
+		explanation: "Within an hour after Quorate changed the cluster, a load balancer has lost healthy targets, and has not got them back " +
+			"in time. The cluster is Degraded and the commit fails until it has recovered, or until fewer nodes or pods are wanted.",
 	})
 
 	WorkloadDown = CodeHealthRegressed.define("WorkloadDown", message{
@@ -87,8 +87,9 @@ var (
 		text:          "{why}",
 		remedy:        "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "{first}fix the workload, or set quorate.dev/ignore-health: {id}",
-		explanation: "Quorate drained a node, and within an hour of its last write the workload has fewer ready pods than before. The cluster is " +
-			"Degraded and the commit fails until the workload recovers, or its owner scales it down, deploys a new revision or deletes it.",
+		explanation: "Quorate drained a node, and within an hour of its last change to the cluster, an evicted workload has fewer ready pods " +
+			"than before. The cluster is Degraded and the commit fails until the workload recovers, or its owner scales it down, " +
+			"deploys a new revision or deletes it.",
 	})
 
 	Degraded = CodeHealthRegressed.define("Degraded", message{
@@ -98,7 +99,8 @@ var (
 		shortRemedy:   "revert, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "fix it, or set quorate.dev/ignore-health: {id}",
 		explanation: "A check in quorate.yaml has passed before, and does not now. Environments that quorate.yaml orders after this one do " +
-			"not get the change until it recovers. If it began to fail within an hour of a write by Quorate, the commit fails too.",
+			"not get the change until it recovers. If it began to fail within an hour after Quorate changed the cluster, the commit " +
+			"fails too.",
 	})
 )
 
@@ -160,8 +162,8 @@ var (
 		actor:  Author,
 		text:   "{nodes} held in {groups}; {do}",
 		remedy: "to have them replaced, remove rollingUpdate.drainAndTerminate: false",
-		explanation: "These groups have drainAndTerminate: false, so Quorate does not replace their running nodes. Only nodes that are " +
-			"launched later get the change.",
+		explanation: "These groups have drainAndTerminate: false, so Quorate holds their running nodes: it does not replace them. Only nodes " +
+			"that are launched later get the change.",
 	})
 
 	NodesKeepSetting = CodeNodesHeld.define("NodesKeepSetting", message{
@@ -192,7 +194,7 @@ var (
 
 	APIServersHeld = CodeNodesHeld.define("APIServersHeld", message{
 		actor:  Author,
-		text:   "its change waits until {server} has {what}, but that group is held; {do}",
+		text:   "this group's change waits until {server} has {what}, but that group is held; {do}",
 		remedy: "remove drainAndTerminate: false from the control plane",
 		explanation: "A worker must not be newer than an API server, so this worker group waits for the control plane. But the control " +
 			"plane has drainAndTerminate: false, so its nodes are not being replaced.",
@@ -207,7 +209,7 @@ var (
 	NodesLeftToKarpenter = CodeNodesLeftToKarpenter.define("NodesLeftToKarpenter", message{
 		actor:  Operator,
 		text:   "{nodes} left to Karpenter: {instances}; {do}",
-		remedy: "if they stay, see why with kubectl describe nodeclaims, or replace them with kubectl delete node",
+		remedy: "if Karpenter does not replace them, see why with kubectl describe nodeclaims, or replace them with kubectl delete node",
 		explanation: "These nodes do not have the latest change yet. Karpenter replaces such nodes itself, at its own pace. Quorate never " +
 			"replaces a Karpenter node that belongs to no InstanceGroup.",
 	})
@@ -265,9 +267,11 @@ var (
 	})
 
 	RollHalts = CodeRollingBack.define("RollHalts", message{
-		actor:       Service,
-		text:        "{where} did not recover within {limit} with template version {version}: {why}; the rollout halts",
-		explanation: "The group rolls back to the last launch template version that worked.",
+		actor: Service,
+		text:  "{where} did not recover within {limit} with template version {version}: {why}; the rollout halts",
+		explanation: "A node from the new launch template version did not become healthy in time. If the message names a zone, it means the " +
+			"control-plane node in that zone. Quorate stops the rollout, and the group rolls back to the last launch template " +
+			"version that worked.",
 	})
 )
 
@@ -317,15 +321,17 @@ var (
 	Watching = CodeValidating.define("Watching", message{
 		actor: Service,
 		text:  "the nodes are done; watching until {time}, when {what}",
-		explanation: "Nothing is left to change, but damage could not have shown yet. The commit succeeds at that time unless it does. The " +
-			"next commit need not wait. To skip the wait, add the workload or load-balancer/NAME to quorate.dev/ignore-health.",
+		explanation: "All changes are applied, but a load balancer or a workload can take some minutes to show a failure. If none fails, the " +
+			"commit succeeds at the time in the message. The next commit need not wait. To skip the wait, add the workload or " +
+			"load-balancer/NAME to quorate.dev/ignore-health.",
 	})
 
 	RecoveryAwaited = CodeValidating.define("RecoveryAwaited", message{
 		actor: Service,
 		text:  "{why}",
-		explanation: "A load balancer, an evicted workload or a check has less than before the change, and still has time to recover. The " +
-			"commit succeeds once it has, and fails if it does not. To accept the loss, add it to quorate.dev/ignore-health.",
+		explanation: "Since the change, a load balancer has fewer healthy targets, an evicted workload has fewer ready pods, or a check " +
+			"fails. The commit succeeds if that recovers in time, and fails otherwise. To accept the loss, add the load balancer, " +
+			"workload or check to quorate.dev/ignore-health.",
 	})
 
 	NodeNotReady = CodeValidating.define("NodeNotReady", message{
@@ -344,7 +350,7 @@ var (
 		actor: AWS,
 		text:  "instance {instance} is {state}",
 		explanation: "EC2 does not report the instance as running, Auto Scaling does not report it as InService and Healthy, or a load " +
-			"balancer sends no traffic to it.",
+			"balancer sends no traffic to it. A word such as unused or initial is the instance's state in the named target group.",
 	})
 )
 
@@ -367,8 +373,8 @@ var (
 	Relabeling = CodeRelabeling.define("Relabeling", message{
 		actor: Service,
 		text:  "{done} of {total} nodes of {group} have their new labels",
-		explanation: "A label can start or stop DaemonSet pods. So one node is watched for a minute, and the others follow in waves while " +
-			"health holds.",
+		explanation: "A label can start or stop DaemonSet pods. So Quorate relabels one node, and watches it for a minute. It then relabels " +
+			"the others in batches, as long as the cluster stays healthy.",
 	})
 
 	LabelsReset = CodeRelabeling.define("LabelsReset", message{
@@ -376,7 +382,7 @@ var (
 		text:          "something has changed the new labels of node {node} back",
 		remedy:        "if that goes on, stop the controller that does it, or revert the commit",
 		forwardRemedy: "if that goes on, stop the controller that does it, or commit the old labels",
-		explanation: "Quorate sets them again, and relabels no further node meanwhile. With the feature flag CacheNodeidentityInfo, " +
+		explanation: "Quorate sets the labels again, and relabels no further node meanwhile. With the feature flag CacheNodeidentityInfo, " +
 			"kops-controller restores old labels for up to an hour, or until it is restarted.",
 	})
 )
@@ -428,7 +434,8 @@ var (
 
 	ZonesUnbalanced = CodePaceWaits.define("ZonesUnbalanced", message{
 		actor: Service,
-		text:  "instance {instance} stays until {other} has scale-in protection, because Auto Scaling would terminate that one to balance the zones",
+		text: "instance {instance} is not terminated until {other} has scale-in protection, because Auto Scaling would otherwise " +
+			"terminate {other} to balance the zones",
 		explanation: "During a rollout, Quorate protects a group's instances from scale-in, because Auto Scaling does not drain what it " +
 			"terminates. One instance is not protected yet, so the next termination waits.",
 	})
@@ -459,7 +466,7 @@ var (
 
 	AwaitsAPIServers = CodeAwaitsAPIServers.define("AwaitsAPIServers", message{
 		actor: Service,
-		text:  "its change waits until {server} has {what}; if it cannot wait, commit it without {what}",
+		text:  "this group's change waits until {server} has {what}; if it cannot wait, commit it without {what}",
 		explanation: "A worker must not be newer than an API server, so this group's change waits until the control plane is upgraded. Any " +
 			"fix for the group waits with it. If the control plane's upgrade in turn waits for a workload that needs the fix, list that " +
 			"workload in quorate.dev/ignore-health.",
@@ -475,26 +482,30 @@ var (
 // The code NodesCannotJoin, and its messages.
 var (
 	CodeNodesCannotJoin = defineCode("NodesCannotJoin",
-		"The control plane has been replaced, and turns away nodes from a group's old launch template. Let the group get its new one.")
+		"The control plane has been replaced, and rejects nodes from a group's old launch template. Let Quorate update the template.")
 
 	GroupsShutOut = CodeNodesCannotJoin.define("GroupsShutOut", message{
 		actor: Service,
 		text:  "new nodes of {groups} cannot join until they launch from the new template",
-		explanation: "Quorate writes it once the last control-plane node is ready, also in a freeze. It waits for version skew, and for " +
-			"a halt of the group itself.",
+		explanation: "The new control plane rejects nodes from these groups' old launch template. Quorate gives the groups their new template " +
+			"once the last control-plane node is ready, even during a freeze. It waits longer only if the version skew policy " +
+			"requires that, or if the group's own rollout has halted.",
 	})
 
 	PauseShutsOut = CodeNodesCannotJoin.define("PauseShutsOut", message{
-		actor:       Operator,
-		text:        "new nodes of {groups} cannot join during this pause, so no node can be added or replaced",
-		remedy:      "run quorate resume {cluster}",
-		explanation: "A pause also stops the write of the new template. After the resume, that write waits for no window or freeze.",
+		actor:  Operator,
+		text:   "new nodes of {groups} cannot join during this pause, so no node can be added or replaced",
+		remedy: "run quorate resume {cluster}",
+		explanation: "The new control plane rejects nodes from these groups' old launch template, and the pause keeps Quorate from giving " +
+			"them the new template. Once you resume the cluster, Quorate does that without waiting for a maintenance window or the " +
+			"end of a freeze.",
 	})
 
 	GroupRejoins = CodeNodesCannotJoin.define("GroupRejoins", message{
-		actor:       Service,
-		text:        "{group} gets its new template ahead of the rollout, because nodes of the old one cannot join",
-		explanation: "No node is replaced for that, and a later commit still waits.",
+		actor: Service,
+		text:  "{group} gets its new template ahead of the rollout, because nodes of the old one cannot join",
+		explanation: "The new control plane rejects nodes from the group's old launch template, so the group could not add a node. Quorate " +
+			"only updates the template, and replaces no running node for that. The changes of a later commit still wait.",
 	})
 )
 

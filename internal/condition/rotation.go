@@ -20,8 +20,8 @@ var (
 		actor:  Operator,
 		text:   "a key rotation is unfinished, and its next step is {step}{keysets}; {do}",
 		remedy: "{prepare}run quorate rotate {step}, or set quorate.dev/confirm: {confirm}",
-		explanation: "A keyset trusts more than one key, so someone has begun a rotation and not finished it. The manifests do not ask for " +
-			"one, so Quorate does not continue it unless you confirm. Other changes are applied as usual.",
+		explanation: "A keyset trusts more than one key, so someone has begun a rotation and not finished it. The manifests do not ask for a " +
+			"rotation, so Quorate does not continue it unless you confirm. Other changes are applied as usual.",
 	})
 
 	RotationBlocked = CodeRotationUnfinished.define("RotationBlocked", message{

@@ -26,8 +26,8 @@ var (
 	EarlierUnmanaged = CodeRulesBroken.define("EarlierUnmanaged", message{
 		actor:  Operator,
 		text:   "{order}{cluster} is outside --path; {do}",
-		remedy: "widen --path, or edit the field after in quorate.yaml",
-		explanation: "In quorate.yaml, the field after makes this cluster wait for another environment. But a cluster of that environment " +
+		remedy: "widen --path, or edit the \"after\" field in quorate.yaml",
+		explanation: "In quorate.yaml, the \"after\" field makes this cluster wait for another environment. But a cluster of that environment " +
 			"is outside the folder that this service manages (--path). The service cannot see whether it is healthy with the change.",
 	})
 )
@@ -94,7 +94,7 @@ var (
 	EditNotRun = CodeWaitingForOtherClusters.define("EditNotRun", message{
 		actor:       Author,
 		text:        "no node of {earlier} has run the new {setting}; {do}",
-		remedy:      "have {group} of {cluster} launch one: {how}",
+		remedy:      "have {group} of {cluster} launch a node: {how}",
 		shortRemedy: "launch one in {group} there",
 		explanation: "This cluster gets a change only after an earlier environment, such as staging, has tested it. No node there has the " +
 			"change yet: the edited groups are empty, keep their old nodes, or launch other instance types.",
@@ -116,9 +116,10 @@ var (
 	})
 
 	ClusterInterrupted = CodeWaitingForOtherClusters.define("ClusterInterrupted", message{
-		actor:  Service,
-		text:   "quorate.yaml allows {most} at a time, and the change of {cluster} is interrupted: {why}",
-		remedy: "let that change finish, or raise the limit",
+		actor:       Service,
+		text:        "quorate.yaml allows {most} at a time, and the change of {cluster} is interrupted: {why}",
+		remedy:      "let that change finish, or raise atOnce or quorumAtOnce in quorate.yaml",
+		shortRemedy: "let that change finish, or raise the limit",
 		explanation: "atOnce and quorumAtOnce in quorate.yaml limit how many clusters change at the same time. The named cluster is halfway " +
 			"through a change, and waits for a maintenance window or the end of a freeze. It still counts against the limit, so this cluster " +
 			"waits too.",

@@ -47,7 +47,7 @@ var (
 
 	OnlyObserved = CodeServiceNotRunning.define("OnlyObserved", message{
 		actor:  Operator,
-		text:   "it was not compared with any manifests, and no service has reported on it",
+		text:   "the cluster was not compared with any manifests, and no service has reported on it",
 		remedy: "give the path of its valid manifests, or start the service",
 		explanation: "The command was given a cluster's name and state store, but no valid manifests. It can report the cluster's health, " +
 			"but cannot tell whether AWS matches Git.",
@@ -152,14 +152,14 @@ var (
 
 // The code ConfirmationUnused, and its message.
 var (
-	CodeConfirmationUnused = defineCode("ConfirmationUnused", "An ID in quorate.dev/confirm has no effect. Remove it.")
+	CodeConfirmationUnused = defineCode("ConfirmationUnused", "A confirmation ID in quorate.dev/confirm has no effect. Remove it.")
 
 	ConfirmationUnused = CodeConfirmationUnused.define("ConfirmationUnused", message{
 		actor:  Author,
 		text:   "{ids} in quorate.dev/confirm has been used or is out of date, and can be removed",
 		remedy: "remove it",
-		explanation: "The confirmed action is done, or the situation that the ID was printed for has changed. Such an ID has no " +
-			"effect. The ID of a restore works only together with quorate.dev/restore.",
+		explanation: "The confirmed action is done, or the situation that the confirmation ID was printed for has changed. It has no effect " +
+			"now. The confirmation ID of a restore works only together with quorate.dev/restore.",
 	})
 )
 

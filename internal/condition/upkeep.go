@@ -5,10 +5,11 @@ var (
 	CodeUpgradeDue = defineCode("UpgradeDue", "kops or its channel asks for a newer version or image. Run `quorate upgrade`.")
 
 	UpgradeRecommended = CodeUpgradeDue.define("UpgradeRecommended", message{
-		actor:       Author,
-		text:        "the channel recommends {what} {target} in place of {version}; {do}",
-		remedy:      "run quorate upgrade, and commit its edits",
-		explanation: "The channel is the one in spec.channel. Nothing changes until a commit asks for it.",
+		actor:  Author,
+		text:   "the channel recommends {what} {target} in place of {version}; {do}",
+		remedy: "run quorate upgrade, and commit its edits",
+		explanation: "A kops channel is a published list of recommended versions and images, and spec.channel selects it. Nothing changes " +
+			"until a commit asks for it.",
 	})
 
 	UpgradeRequired = CodeUpgradeDue.define("UpgradeRequired", message{
@@ -47,7 +48,7 @@ var (
 	AuthorityRetires = CodeAuthorityExpires.define("AuthorityRetires", message{
 		actor:  Author,
 		text:   "the old CA certificate of {keysets} is still trusted, and is valid until {date}; {do}",
-		remedy: "finish the rotation that has begun",
+		remedy: "finish the rotation that has begun: https://github.com/quorate/quorate/blob/main/docs/how-to/rotate-keys.md",
 		explanation: "A key rotation has added a newer CA certificate, but has not distrusted the old one yet. Quorate warns of the old " +
 			"one's expiry until that last step is done.",
 	})

@@ -391,14 +391,14 @@ func listRefusalCases() []refusalCase {
 		cluster: withStop(triple),
 		edit:    withVersion(withStop(triple), "v1.35.1"),
 		message: condition.StoppedCannotChange,
-		remedy:  "make this change before the stop or after the start",
+		remedy:  "make this change before you stop the cluster, or after you have started it again",
 		follow:  []string{triple, withVersion(triple, "v1.35.1")},
 	}, {
 		name:    "a running cluster is upgraded before its stop",
 		cluster: single,
 		edit:    withVersion(withStop(single), "v1.35.1"),
 		message: condition.StoppedCannotChange,
-		remedy:  "make this change before the stop or after the start",
+		remedy:  "make this change before you stop the cluster, or after you have started it again",
 		follow:  []string{withVersion(single, "v1.35.1"), withVersion(withStop(single), "v1.35.1")},
 	}, {
 		name:    "a control plane of spot instances loses its policy",

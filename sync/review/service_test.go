@@ -204,7 +204,7 @@ func TestAForkIsOnlyValidated(t *testing.T) {
 		d.propose(8, "c", map[string]string{"one": "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\n"}, fork)
 		d.startService(t)
 		advance(time.Minute)
-		wantContains(t, "valid", d.status("b", "quorate/plan"), "pending: it comes from a fork")
+		wantContains(t, "valid", d.status("b", "quorate/plan"), "pending: the pull request comes from a fork")
 		wantContains(t, "not valid", d.status("c", "quorate/plan"), "failure: ")
 		if got := d.takePlanned(); got != "" {
 			t.Errorf("unexpected list of planned clusters: %q", got)
@@ -378,7 +378,7 @@ func TestOversizedOrUnrelatedPullRequestFailsWithAReason(t *testing.T) {
 		d.startService(t, func(c *Config) { c.MaxClusters = 2 })
 		advance(time.Second)
 		wantContains(t, "many", d.status("b", "quorate/plan"), "failure: the pull request is too large: it touches 3 clusters, and the limit is 2")
-		wantContains(t, "unrelated", d.status("f", "quorate/plan"), "failure: it shares no history with main")
+		wantContains(t, "unrelated", d.status("f", "quorate/plan"), "failure: the pull request shares no history with main")
 		if got := d.takePlanned(); got != "" {
 			t.Errorf("unexpected list of planned clusters: %q", got)
 		}

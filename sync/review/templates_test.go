@@ -46,7 +46,7 @@ func TestForkTemplatesAreExpandedOnlyAfterAPlanCommand(t *testing.T) {
 			}
 		})
 		advance(time.Minute)
-		wantContains(t, "not asked", d.status("b", "quorate/plan"), "pending: it comes from a fork")
+		wantContains(t, "not asked", d.status("b", "quorate/plan"), "pending: the pull request comes from a fork")
 		if expanded.Load() {
 			t.Fatal("kops expanded a fork's template before a plan was requested")
 		}
