@@ -98,9 +98,9 @@ var (
 		remedy:        "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
 		shortRemedy:   "revert, or set quorate.dev/ignore-health: {id}",
 		forwardRemedy: "fix it, or set quorate.dev/ignore-health: {id}",
-		explanation: "A check in quorate.yaml has passed before, and does not now. Environments that quorate.yaml orders after this one do " +
-			"not get the change until it recovers. If it began to fail within an hour after Quorate changed the cluster, the commit " +
-			"fails too.",
+		explanation: "A node or a workload is failing, or a check in quorate.yaml that has passed before now fails. Environments that " +
+			"quorate.yaml orders after this one do not get the change until it recovers. If a check began to fail within an hour " +
+			"after Quorate changed the cluster, the commit fails too.",
 	})
 )
 
