@@ -651,6 +651,16 @@ func TestWorkloads(t *testing.T) {
 			w.setPods("a", false)
 			w.want(20*time.Minute, "")
 		},
+		"a pod that crashes on a node that is yet to be drained is judged by its successor": func(w *world) {
+			w.replace("a", "c")
+			w.Outdated = map[string]bool{"b": true}
+			w.setPods("b", false)
+			w.want(20*time.Minute, "")
+			w.replace("b", "d")
+			w.setPods("d", false)
+			w.Outdated = map[string]bool{"d": true}
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
 		"a pod that has failed throughout is excused": func(w *world) {
 			w.setPods("a", false)
 			w.replace("a", "c")

@@ -20,6 +20,8 @@ type Workload struct {
 	Subject
 	// IsEvicted is set once a node with one of its pods is drained. Until then, only its best is followed.
 	IsEvicted bool `json:"evicted,omitempty"`
+	// Unmoved is when its newest pod had been created by then. No later one has been where it is since before the change.
+	Unmoved time.Time `json:"unmoved,omitzero"`
 	// IsMoving is set from then until it has been seen with all its pods on other nodes.
 	IsMoving bool `json:"moving,omitempty"`
 	// Revisions are those that ran when the watch began, or at its last eviction. Its owner answers for the pods of any other.
@@ -121,6 +123,11 @@ func (x podIndex) markEvicted(all map[string]Workload, id string) {
 	if !isFollowed {
 		w = x.follow(id)
 	}
+	for _, pod := range x.byWorkload[id] {
+		if !w.IsEvicted {
+			w.Unmoved = later(w.Unmoved, pod.Created)
+		}
+	}
 	w.IsEvicted, w.IsMoving = true, true
 	all[id] = x.adoptRevisions(id, w)
 }
@@ -213,7 +220,14 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 		w.Best = min(w.Best, wanted)
 	}
 
-	now := p.readPods(w.Subject, map[string]Workload{id: w}, w.judgeReadiness)
+	// Say a pod crashes on a node that the rollout has yet to reach. Stopping would keep it there, and its successor is judged.
+	judge := func(w Workload, pod kube.Pod) (Problem, bool) {
+		problem, isOwners := w.judgeReadiness(w, pod)
+		awaitsDrain := p.Outdated[p.pods.nodes[pod.Node].Instance] && !pod.Created.After(w.Unmoved)
+		return problem, isOwners || (awaitsDrain && !w.IsDamaged)
+	}
+
+	now := p.readPods(w.Subject, map[string]Workload{id: w}, judge)
 	if now.needed > 1 && p.record.IsUnproven {
 		now.downLimit = kube.StartupTime
 	}

@@ -29,8 +29,9 @@ type watchFacts struct {
 	loadErr error
 	// copiedSerial is that of the copy in the record of the rollout.
 	copiedSerial int64
-	// checks are those that the last reconcile has evaluated.
-	checks []rules.Check
+	// checks and outdated are those of the last reconcile.
+	checks   []rules.Check
+	outdated map[string]bool
 }
 
 // withStored returns the facts after a read of the state store. What this process has seen since its last read still counts, unless
@@ -62,6 +63,7 @@ func (f watchFacts) advance(in watch.Input, rolling map[topology.Ref]topology.Ro
 	}
 	in.Limit = cmp.Or(in.Limit, topology.DefaultReadyWithin)
 
+	f.outdated = in.Outdated
 	f.record, f.result = watch.Advance(f.record, in)
 
 	// The record may know of damage that nothing else shows.
@@ -109,7 +111,7 @@ func (r *Reconciler) advanceWatch(ctx context.Context, facts healthFacts, began 
 		return facts
 	}
 
-	in := watch.Input{Observation: seen}
+	in := watch.Input{Observation: seen, Outdated: facts.watch.outdated}
 	if checks := facts.watch.checks; len(checks) > 0 && facts.watch.record.IsOpen(seen.At) {
 		in.Checks, in.HasChecks = r.cfg.Backend.EvaluateChecks(ctx, facts.cluster, checks), true
 	}
