@@ -372,6 +372,7 @@ func describeState(state actual.TargetState) string {
 		return "is not registered"
 	case actual.TargetUnused:
 		return "is in a zone that the load balancer lacks"
+	default:
+		return "is " + string(state)
 	}
-	return "is " + string(state)
 }

@@ -194,7 +194,7 @@ var (
 
 	APIServersHeld = CodeNodesHeld.define("APIServersHeld", message{
 		actor:  Author,
-		text:   "this group's change waits until {server} has {what}, but that group is held; {do}",
+		text:   "its change waits until {server} has {what}, but that group is held; {do}",
 		remedy: "remove drainAndTerminate: false from the control plane",
 		explanation: "A worker must not be newer than an API server, so this worker group waits for the control plane. But the control " +
 			"plane has drainAndTerminate: false, so its nodes are not being replaced.",
