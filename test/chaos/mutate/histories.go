@@ -155,7 +155,7 @@ var watchPromises = []promise{
 		name:  "the watch keeps a success waiting for a subject that is short",
 		rule:  "success-loss",
 		needs: `deny|late-target`,
-		edits: []edit{never(watchPass, "if judged.hasRelapsed || (p.record.IsUnproven && !judged.isIsolated) {")},
+		edits: []edit{never(watchPass, "if (followsChange && !judged.isIsolated) || (judged.hasRelapsed && (isDown || !isBrief)) {")},
 	},
 	{
 		name:  "the watch keeps a success waiting for a trial",
