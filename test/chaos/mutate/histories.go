@@ -167,13 +167,13 @@ var watchPromises = []promise{
 		name:  "the watch keeps a success waiting for the health checks",
 		rule:  "success-check",
 		needs: `deny=6`,
-		edits: []edit{never("actual/watch/balancers.go", "if b.Best > 0 {")},
+		edits: []edit{runAfter("actual/watch/balancers.go", "b.NoticeTime = cmp.Or(seen.NoticeTime, b.NoticeTime)", "b.NoticeTime = 0")},
 	},
 	{
 		name:  "the watch leaves a new revision to its owner",
 		rule:  "false-alarm|false-failure",
 		needs: rollsWorkers + `.* break-app`,
-		edits: []edit{never("actual/watch/workloads.go", "case len(w.Revisions) > 0 && !slices.Contains(w.Revisions, pod.Revision):")},
+		edits: []edit{runAfter("actual/watch/workloads.go", "isOfOwner(pod kube.Pod) bool {", "return false")},
 	},
 }
 
