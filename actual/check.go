@@ -2,8 +2,10 @@ package actual
 
 // A CheckResult is what one of the health checks in quorate.yaml has returned.
 type CheckResult struct {
-	Name  string
-	State CheckState
+	Name string
+	// Source is a digest of the alarm or the query. It stays the same when the check is renamed.
+	Source string
+	State  CheckState
 	// Message says why the check is failing or unknown.
 	Message string
 }

@@ -19,6 +19,7 @@ type KubernetesAPI interface {
 	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
 	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
 	Replicas(ctx context.Context) (wanted, ready map[string]int, _ error)
+	ReplicaSetSize(ctx context.Context, id string) (int, error)
 	LocalServices(ctx context.Context) ([]kube.Service, error)
 	InstalledAddons(ctx context.Context) (map[string]string, time.Time, error)
 }
@@ -61,6 +62,7 @@ type Kubernetes struct {
 	// Namespaces are those whose pods were listed. It is nil for all.
 	Namespaces []string
 	// Replicas has the number of pods that each Deployment and StatefulSet wants, and ReadyReplicas how many its controller counts as ready.
+	// Replicas also has each watched ReplicaSet of another controller that may lack pods.
 	Replicas, ReadyReplicas map[string]int
 	// Err is why Nodes, Pods or Replicas are unknown. Nothing else is read then.
 	Err error
@@ -148,6 +150,13 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 		return seen
 	}
 
+	// Argo Rollouts deploys by scaling one ReplicaSet down and another up. A list would also return ten old ones for each Deployment.
+	for _, id := range req.listShortReplicaSets(seen.Pods) {
+		if seen.Replicas[id], seen.Err = o.Kubernetes.ReplicaSetSize(ctx, id); seen.Err != nil {
+			return seen
+		}
+	}
+
 	seen.Workloads, seen.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
 	if req.Watched.LocalServices {
 		seen.LocalServices, seen.LocalServicesErr = o.Kubernetes.LocalServices(ctx)
@@ -172,6 +181,24 @@ func (req Request) listPodNamespaces(seen Kubernetes) []string {
 	}
 	slices.Sort(namespaces)
 	return slices.Compact(namespaces)
+}
+
+// listShortReplicaSets returns the watched ReplicaSets that may have fewer ready pods than the watch expects.
+func (req Request) listShortReplicaSets(pods []kube.Pod) (ids []string) {
+	ready := map[string]int{}
+	for _, pod := range pods {
+		if pod.Ready {
+			ready[pod.Workload]++
+		}
+	}
+
+	for id, expected := range req.Watched.Workloads {
+		if kube.IsKind(id, kube.KindReplicaSet) && (expected == AlwaysListPods || ready[id] < expected) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // listIn lists objects in the given namespaces, or in all if there are none.

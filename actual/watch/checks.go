@@ -11,6 +11,8 @@ import (
 
 // A Check is one of the user's checks that has passed. It stays on record after the hour, because a soak may last for days.
 type Check struct {
+	// Source is [actual.CheckResult.Source].
+	Source string `json:"source,omitempty"`
 	// FailingSince is set while it fails, and Message says how.
 	FailingSince time.Time `json:"failingSince,omitzero"`
 	Message      string    `json:"message,omitempty"`
@@ -61,17 +63,17 @@ func (p *pass) judgeChecks() {
 func (p *pass) readChecks() {
 	checks := map[string]Check{}
 	for _, result := range p.Checks {
-		check, hasPassed := p.record.Checks[result.Name]
+		check, hasPassed := p.findCheck(result)
 		id := "check/" + result.Name
 
 		switch {
 		case result.State == actual.CheckPassing:
-			checks[result.Name] = Check{}
+			checks[result.Name] = Check{Source: result.Source}
 		case result.State == actual.CheckFailing && hasPassed:
 			if check.FailingSince.IsZero() {
 				check = Check{FailingSince: p.At, Commit: p.findCause(), IsLate: !p.record.IsOpen(p.At)}
 			}
-			check.Message = result.Message
+			check.Source, check.Message = result.Source, result.Message
 			checks[result.Name] = check
 		case result.State == actual.CheckUnknown && !p.isIgnored(id):
 			why := "check " + result.Name + ": " + result.Message
@@ -87,4 +89,20 @@ func (p *pass) readChecks() {
 		}
 	}
 	p.record.Checks = checks
+}
+
+// findCheck returns what is on record of a check, under its name or another. Say a commit renames a check that a change has made fail.
+// Without its past, it would be excused as one that has failed throughout.
+func (p *pass) findCheck(result actual.CheckResult) (_ Check, hasPassed bool) {
+	if check, isKnown := p.record.Checks[result.Name]; isKnown {
+		return check, true
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(p.record.Checks)) {
+		isListed := slices.ContainsFunc(p.Checks, func(other actual.CheckResult) bool { return other.Name == name })
+		if check := p.record.Checks[name]; check.Source == result.Source && !isListed {
+			return check, true
+		}
+	}
+	return Check{}, false
 }

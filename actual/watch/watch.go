@@ -45,6 +45,8 @@ type Input struct {
 	// agreed that pods find no node.
 	AcceptedBalancers []string
 	AcceptsPending    bool
+	// Stranded are the workloads that a user has agreed to leave without a node.
+	Stranded []string
 }
 
 // A Result is what the watch has to say about one observation. The zero value has no objection.

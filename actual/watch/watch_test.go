@@ -640,6 +640,31 @@ func TestWorkloads(t *testing.T) {
 			w.terminate("c")
 			w.want(20*time.Minute, "")
 		},
+		"a ReplicaSet says itself that it is scaled down while its pods move": func(w *world) {
+			const canary = "shop/ReplicaSet/front-7c9d"
+			w.Kubernetes.Pods[0].Workload, w.Kubernetes.Pods[1].Workload = canary, canary
+			w.replace("a", "c")
+			w.Kubernetes.Replicas[canary], w.Kubernetes.Pods = 0, nil
+			w.want(20*time.Minute, "")
+		},
+		"a restart is no new revision, but a later deployment is": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+			w.Kubernetes.Pods[1].Revision, w.Kubernetes.Pods[1].RestartedAt = "2", w.At
+			w.want(time.Minute, condition.WorkloadNotRecovered)
+			w.Kubernetes.Pods[1].Revision = "3"
+			w.want(0, "")
+		},
+		"a confirmation for one workload does not cover another": func(w *world) {
+			w.Stranded = []string{operated}
+			w.replace("a", "c")
+			w.terminate("c")
+			w.addPod("")
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+			w.Stranded = []string{shop}
+			w.want(0, "")
+		},
 		"a pod in its grace period is not due": func(w *world) {
 			w.write("a")
 			w.record = w.record.WithDrains(w.Observation, []string{"a"})
@@ -804,7 +829,7 @@ func TestWorkloads(t *testing.T) {
 
 func TestChecks(t *testing.T) {
 	set := func(w *world, state actual.CheckState) {
-		w.Checks, w.HasChecks = []actual.CheckResult{{Name: "errors", State: state}}, true
+		w.Checks, w.HasChecks = []actual.CheckResult{{Name: "errors", Source: "5xx", State: state}}, true
 	}
 
 	for name, play := range map[string]func(*world){
@@ -822,6 +847,16 @@ func TestChecks(t *testing.T) {
 			set(w, actual.CheckUnknown)
 			w.want(2*time.Hour, condition.Degraded)
 			set(w, actual.CheckPassing)
+			w.want(0, "")
+		},
+		"a new name does not end the failure, but a deletion does": func(w *world) {
+			w.write()
+			w.succeed(time.Minute)
+			set(w, actual.CheckFailing)
+			w.want(0, condition.Degraded)
+			w.Checks[0].Name = "server-errors"
+			w.want(time.Minute, condition.Degraded)
+			w.Checks = []actual.CheckResult{{Name: "latency", Source: "p99", State: actual.CheckFailing}}
 			w.want(0, "")
 		},
 		"after the hour it fails no commit": func(w *world) {

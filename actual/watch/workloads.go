@@ -26,6 +26,8 @@ type Workload struct {
 	IsMoving bool `json:"moving,omitempty"`
 	// Revisions are those that ran when the watch began, or at its last eviction. Its owner answers for the pods of any other.
 	Revisions []string `json:"revisions,omitempty"`
+	// RestartedAt is the latest [kube.Pod.RestartedAt] that it has had.
+	RestartedAt time.Time `json:"restartedAt,omitzero"`
 	// Room is the most pods that have had a node without a surge. AcceptsPending is set if a user has agreed that the others find none.
 	Room           int  `json:"room,omitempty"`
 	AcceptsPending bool `json:"acceptsPending,omitempty"`
@@ -193,8 +195,18 @@ func (p *pass) judgeWorkloads() {
 //nolint:gocognit // one reading of a workload goes from top to bottom
 func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, verdict) {
 	hasNoNode := func(pod kube.Pod) bool { return pod.Node == "" }
-	w.AcceptsPending = w.AcceptsPending || (p.AcceptsPending && slices.ContainsFunc(p.pods.byWorkload[id], hasNoNode))
+	if slices.Contains(p.Stranded, id) || (p.AcceptsPending && slices.ContainsFunc(p.pods.byWorkload[id], hasNoNode)) {
+		w.AcceptsPending = true
+	}
 	w.Tried = cloneMap(w.Tried)
+
+	// Say on call restarts a workload that is failing. Its pods get a new revision, but their owner has changed nothing.
+	for _, pod := range p.pods.byWorkload[id] {
+		if pod.RestartedAt.After(w.RestartedAt) && !w.ShortSince.IsZero() {
+			w.Revisions = lists.Union(w.Revisions, []string{pod.Revision})
+		}
+		w.RestartedAt = later(w.RestartedAt, pod.RestartedAt)
+	}
 
 	ready, placed := 0, 0
 	for _, pod := range p.pods.byWorkload[id] {
@@ -268,11 +280,12 @@ func (p *pass) readPods(s Subject, workloads map[string]Workload, judge podJudge
 
 	for _, id := range slices.Sorted(maps.Keys(workloads)) {
 		w := workloads[id]
-		replicas, _ := p.pods.countWanted(id)
+		replicas, isExact := p.pods.countWanted(id)
 
 		// Say a webhook refuses the successors of an operator's pods. That must not pass for a scale-down. A controller of a single pod
 		// may well end with it.
-		if !kube.HasReplicas(id) && w.IsMoving && w.Best > 1 {
+		isOperated := !isExact && !kube.HasReplicas(id)
+		if isOperated && w.IsMoving && w.Best > 1 {
 			replicas = max(replicas, w.Best)
 		}
 		wanted += replicas

@@ -152,8 +152,8 @@ type Target struct {
 	// LosingBalancers has their names, each with the zones that it lacks, or with none if it loses all its groups.
 	Emptying        confirm.Request
 	LosingBalancers map[string][]string
-	// StrandsWorkloads is set if a user has confirmed that the new node labels leave a workload without a node.
-	StrandsWorkloads bool
+	// StrandedWorkloads are those that the new node labels leave without a node, once a user has confirmed that.
+	StrandedWorkloads []string
 	// StrandsVolumes is the same for the last worker of a zone in which pods have volumes.
 	StrandsVolumes bool
 	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.

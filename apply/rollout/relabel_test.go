@@ -170,7 +170,9 @@ func TestRelabelInstances(t *testing.T) {
 					Groups:  []topology.Ref{change.Ref},
 					Targets: map[string]actual.TargetState{"i-0": tc.target, "i-1": actual.TargetHealthy},
 				}}
-				in.StrandsWorkloads = tc.isConfirmed
+				if tc.isConfirmed {
+					in.StrandedWorkloads = []string{"shop/Deployment/front"}
+				}
 			}
 			record.Digest = rolloutDigest(in.Want)
 			checks := Checks{Bake: tc.bake}

@@ -47,7 +47,7 @@ func (c *comparison) mustBeHealthyTarget(instance topology.Instance) bool {
 	}
 
 	// A user who has agreed that a workload loses its nodes is not asked again for its load balancer.
-	if c.in.StrandsWorkloads && c.in.Plan.Change(instance.Group).ChangesNodeLabels() {
+	if len(c.in.StrandedWorkloads) > 0 && c.in.Plan.Change(instance.Group).ChangesNodeLabels() {
 		return false
 	}
 	return c.record.needsValidation(c.view, id) || (instance.Relabel.IsPending() && !c.in.Dispositions[id].IsOld())

@@ -19,6 +19,8 @@ type Pod struct {
 	Workload string
 	// Revision identifies the pod template of a Deployment, a StatefulSet or a DaemonSet. It is empty for other kinds.
 	Revision string
+	// RestartedAt is the time of the workload's last kubectl rollout restart, which gives it a new Revision.
+	RestartedAt time.Time
 	// Movable is set if a controller replaces the pod on another node after an eviction. It is not set for pods of DaemonSets,
 	// for static and unmanaged pods, and for pods that run to completion.
 	Movable bool
@@ -84,6 +86,7 @@ const (
 	KindDeployment  = "Deployment"
 	KindDaemonSet   = "DaemonSet"
 	KindStatefulSet = "StatefulSet"
+	KindReplicaSet  = "ReplicaSet"
 )
 
 // ID returns the value that its pods have in [Pod.Workload].
@@ -92,10 +95,11 @@ func (w Workload) ID() string { return WorkloadID(w.Namespace, w.Kind, w.Name) }
 // WorkloadID returns NAMESPACE/KIND/NAME, as in [Pod.Workload].
 func WorkloadID(namespace, kind, name string) string { return namespace + "/" + kind + "/" + name }
 
-// HasReplicas reports whether a workload is of a kind whose number of replicas Quorate reads.
-func HasReplicas(id string) bool {
-	return strings.Contains(id, "/"+KindDeployment+"/") || strings.Contains(id, "/"+KindStatefulSet+"/")
-}
+// IsKind reports whether the workload with this ID is of a kind.
+func IsKind(id, kind string) bool { return strings.Contains(id, "/"+kind+"/") }
+
+// HasReplicas reports whether a workload is of a kind that Quorate lists, with the number of replicas.
+func HasReplicas(id string) bool { return IsKind(id, KindDeployment) || IsKind(id, KindStatefulSet) }
 
 // A Service has the parts of a Kubernetes Service that tie a load balancer to pods.
 type Service struct {

@@ -97,6 +97,7 @@ func setWorkload(p *kube.Pod, pod corev1.Pod) {
 	owner := metav1.GetControllerOf(&pod)
 	templateHash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
 	p.Revision = pod.Labels[appsv1.ControllerRevisionHashLabelKey]
+	p.RestartedAt, _ = time.Parse(time.RFC3339, pod.Annotations["kubectl.kubernetes.io/restartedAt"]) // zero without a restart
 
 	switch {
 	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "": // the kubelet appends the node's name to that of a static pod
@@ -109,7 +110,7 @@ func setWorkload(p *kube.Pod, pod corev1.Pod) {
 		p.PerNode = true
 	case owner.Kind == "Job":
 		p.Workload = id(owner.Kind, owner.Name)
-	case owner.Kind == "ReplicaSet" && templateHash != "": // a Deployment appends the hash to the name of its ReplicaSet
+	case owner.Kind == kube.KindReplicaSet && templateHash != "": // a Deployment appends the hash to the name of its ReplicaSet
 		p.Workload = id(kube.KindDeployment, strings.TrimSuffix(owner.Name, "-"+templateHash))
 		p.Revision = templateHash
 		p.Movable = true
@@ -235,7 +236,7 @@ func diagnosePod(pod corev1.Pod) (problem, state string) {
 		detail := cmp.Or(schedulerMessage(pod), containers)
 		return withDetail("is pending", detail), cmp.Or(state, "Pending")
 	case corev1.PodFailed:
-		if owner := metav1.GetControllerOf(&pod); owner != nil && owner.Kind == "ReplicaSet" {
+		if owner := metav1.GetControllerOf(&pod); owner != nil && owner.Kind == kube.KindReplicaSet {
 			return "", "" // left over from an eviction by the kubelet; another pod has replaced it
 		}
 		return strings.TrimSpace("failed " + pod.Status.Message), "Failed"

@@ -3,6 +3,7 @@ package kubeclient
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -72,6 +73,18 @@ func (c Cluster) Replicas(ctx context.Context) (wanted, ready map[string]int, _ 
 	return wanted, ready, nil
 }
 
+// ReplicaSetSize returns spec.replicas of the ReplicaSet with this [kube.Pod.Workload], or zero if it has been deleted.
+func (c Cluster) ReplicaSetSize(ctx context.Context, id string) (int, error) {
+	set, err := c.api.AppsV1().ReplicaSets(kube.NamespaceOf(id)).Get(ctx, path.Base(id), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, fmt.Errorf("get %s: %w", id, err)
+	}
+	return int(*set.Spec.Replicas), nil
+}
+
 // LocalServices returns the Services with externalTrafficPolicy: Local.
 func (c Cluster) LocalServices(ctx context.Context) ([]kube.Service, error) {
 	var services []kube.Service
@@ -124,7 +137,7 @@ func (c Cluster) ownerOf(ctx context.Context, cache *DrainCache, pod corev1.Pod)
 	}
 
 	name := owner.Kind + "/" + owner.Name
-	if owner.Kind != "ReplicaSet" {
+	if owner.Kind != kube.KindReplicaSet {
 		return name
 	}
 

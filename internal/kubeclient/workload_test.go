@@ -12,6 +12,19 @@ import (
 	"github.com/quorate/quorate/internal/kubeclient"
 )
 
+func TestReplicaSetSize(t *testing.T) {
+	api := kubeclient.NewFakeClientset(t, &appsv1.ReplicaSet{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "front-7c9d"},
+		Spec:       appsv1.ReplicaSetSpec{Replicas: new(int32(3))},
+	})
+
+	for id, want := range map[string]int{"shop/ReplicaSet/front-7c9d": 3, "shop/ReplicaSet/deleted": 0} {
+		if got, err := kubeclient.New(api, nil).ReplicaSetSize(t.Context(), id); got != want || err != nil {
+			t.Errorf("ReplicaSetSize(%s) = %d, %v, want %d", id, got, err, want)
+		}
+	}
+}
+
 func TestCriticalWorkloadsHaveTheirWantedReplicas(t *testing.T) {
 	pods := func(app, priority string) corev1.PodTemplateSpec {
 		return corev1.PodTemplateSpec{

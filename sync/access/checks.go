@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"math"
 	"sync"
@@ -36,6 +37,7 @@ func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 			check = check.ForCluster(cluster.Name)
 			result := &results[i]
 			result.Name = check.Name
+			result.Source = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, check.Alarm, check.Prometheus, check.Query)))
 
 			if check.Alarm != "" {
 				result.State, result.Message = a.evaluateAlarm(ctx, cluster, check.Alarm)

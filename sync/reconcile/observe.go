@@ -133,12 +133,17 @@ func withBackstops(in apply.Input, stored records.Rollout) apply.Input {
 // the last ones if they are unknown.
 func (run reconcileRun) evaluateChecks(ctx context.Context, in apply.Input, last []rules.Check) (rollout.Checks, []rules.Check) {
 	// Other clusters go by the checks, also while this one's plan is blocked.
-	if in.Mode == input.ModePlanOnly || in.Unplanned {
+	if in.Mode == input.ModePlanOnly {
 		return rollout.Checks{}, last
 	}
 
 	configured, err := run.Source.HealthChecks(run.Cluster)
-	if err != nil {
+	switch {
+	case in.Unplanned && err != nil:
+		return rollout.Checks{}, last
+	case in.Unplanned: // the probes evaluate them, and know none after a restart
+		return rollout.Checks{}, configured.Checks
+	case err != nil:
 		// An unknown result keeps a typo in the file from cutting short the time for which a rollout watches its first new node.
 		return rollout.Checks{Results: []actual.CheckResult{{Name: rules.File, Message: err.Error()}}, AreEvaluated: true}, last
 	}

@@ -85,7 +85,8 @@ func newWatchInput(in apply.Input, request actual.Request, removal rollout.Remov
 		HasAllBalancers: request.Rollout,
 		IsAboutToWrite:  (in.Mode.AppliesPlan() && !in.Plan.Empty()) || len(in.Growth) > 0,
 		Outdated:        map[string]bool{},
-		AcceptsPending:  (isHalted && pending.Confirmed) || in.StrandsWorkloads || in.StrandsVolumes,
+		AcceptsPending:  (isHalted && pending.Confirmed) || in.StrandsVolumes,
+		Stranded:        in.StrandedWorkloads,
 	}
 	for id, disposition := range in.Dispositions {
 		if disposition.IsOld() {
@@ -94,13 +95,6 @@ func newWatchInput(in apply.Input, request actual.Request, removal rollout.Remov
 	}
 	if in.Emptying.Confirmed {
 		told.AcceptedBalancers = slices.Collect(maps.Keys(in.LosingBalancers))
-	}
-
-	// A user who has agreed that a workload loses its nodes is not asked again for its load balancer.
-	for _, balancer := range in.Balancers {
-		if in.StrandsWorkloads {
-			told.Ignored = append(told.Ignored, "load-balancer/"+balancer.Name())
-		}
 	}
 	return told
 }

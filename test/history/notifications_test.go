@@ -234,11 +234,7 @@ func raisesFalseAlarm(c *cluster, n notify.Notice) string {
 	isTrueStall := n.Code == condition.CodeProgressDeadlineExceeded && time.Since(c.progressAt) >= progressDeadline && c.mustApply()
 	hasFaultyNeighbor := slices.ContainsFunc(c.clusters, func(other *cluster) bool { return other != c && other.hasFaults() })
 	isTrueOfOther := n.Code == condition.CodeOtherClusterUnhealthy && hasFaultyNeighbor
-	isPausedNeighbor := func(other *cluster) bool {
-		return other != c && slices.ContainsFunc(other.operator.recentCommits(), (*commit).isPaused)
-	}
-	awaitsResume := n.Code == condition.CodeWaitingForOtherClusters && slices.ContainsFunc(c.clusters, isPausedNeighbor)
-	if !isAlarm(n) || isTrueStall || isTrueOfOther || awaitsResume {
+	if !isAlarm(n) || isTrueStall || isTrueOfOther || c.awaitsResume(n.Code) {
 		return ""
 	}
 	if !c.hasFaults() {
@@ -252,4 +248,11 @@ func raisesFalseAlarm(c *cluster, n notify.Notice) string {
 		}
 	}
 	return ""
+}
+
+// awaitsResume reports whether a condition is a wait for another cluster that someone has paused. That needs a person, without a fault.
+func (c *cluster) awaitsResume(code condition.Code) bool {
+	return code == condition.CodeWaitingForOtherClusters && slices.ContainsFunc(c.clusters, func(other *cluster) bool {
+		return other != c && slices.ContainsFunc(other.operator.recentCommits(), (*commit).isPaused)
+	})
 }

@@ -256,7 +256,7 @@ func failsHarmlessCommit(c *cluster) string {
 	if c.status.Health.State == health.Degraded {
 		return fmt.Sprintf("nothing is at fault, and the cluster is Degraded [%s]", c.status.Health.WorstFinding().Code)
 	}
-	if state, _ := statustext.CommitStatus(c.status, 0); state == commitstatus.Failure {
+	if state, _ := statustext.CommitStatus(c.status, 0); state == commitstatus.Failure && !c.awaitsResume(c.status.MainCondition().Code) {
 		return fmt.Sprintf("nothing is at fault, and the commit is a failure [%s]", c.status.MainCondition().Code)
 	}
 	return ""

@@ -169,8 +169,9 @@ func (d *draft) confirmLostLabels(stranded []string) {
 	workloads := condition.Long{Whole: printable.JoinFirst(stranded, 3, ", "), Short: path.Base(stranded[0])}
 	request := d.Confirmations.RequestOnce(confirm.StrandPods, "leave "+workloads.Whole+" without a node", stranded...)
 
-	d.strandsPods = request.Confirmed
-	if !request.Confirmed {
+	if request.Confirmed {
+		d.strandedWorkloads = stranded
+	} else {
 		d.stranded = condition.Of(condition.WorkloadsStranded, "workloads", workloads, "confirm", request.Value)
 	}
 }

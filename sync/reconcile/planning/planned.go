@@ -84,18 +84,18 @@ type Planned struct {
 	// Overridden are the preflight failures that a user has chosen to ignore, with quorate.dev/confirm.
 	Overridden []string
 
-	inventory   diff.Inventory                    // the resources that the cluster is proven to own
-	orderedBy   order.Status                      // the group statuses that Steps is sorted by
-	incomplete  bool                              // AWS omitted something, or Kubernetes did not respond
-	stranded    condition.Condition               // the volumes or workloads that would be left without a node, until that is confirmed
-	strandsPods bool                              // that is confirmed for workloads
-	strandsDisk bool                              // and for volumes
-	prices      prices.Region                     // those of the cluster's region, or zero
-	emptying    confirm.Request                   // see [input.Target.Emptying]
-	losing      map[string][]string               // see [input.Target.LosingBalancers]
-	surgeRoom   map[topology.Ref]int              // see [input.Target.SurgeRoom]
-	endedHalts  map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
-	untagged    groupstatus.ByGroup               // the halts that no tag shows, because the record or the group is lost
+	inventory         diff.Inventory                    // the resources that the cluster is proven to own
+	orderedBy         order.Status                      // the group statuses that Steps is sorted by
+	incomplete        bool                              // AWS omitted something, or Kubernetes did not respond
+	stranded          condition.Condition               // the volumes or workloads that would be left without a node, until that is confirmed
+	strandedWorkloads []string                          // those for which that is confirmed
+	strandsDisk       bool                              // and for volumes
+	prices            prices.Region                     // those of the cluster's region, or zero
+	emptying          confirm.Request                   // see [input.Target.Emptying]
+	losing            map[string][]string               // see [input.Target.LosingBalancers]
+	surgeRoom         map[topology.Ref]int              // see [input.Target.SurgeRoom]
+	endedHalts        map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
+	untagged          groupstatus.ByGroup               // the halts that no tag shows, because the record or the group is lost
 
 	upkeep upkeep.Facts // see [Planned.UpkeepFacts]
 
@@ -119,16 +119,16 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 
 		Observation: actual.Observation{At: p.At, State: p.State},
 		Target: input.Target{
-			Want:             p.Cluster.Topology,
-			Plan:             p.Plan,
-			Steps:            p.Steps,
-			Rolling:          p.rollingSettings(),
-			Emptying:         p.emptying,
-			LosingBalancers:  p.losing,
-			StrandsVolumes:   p.strandsDisk,
-			SurgeRoom:        p.surgeRoom,
-			StrandsWorkloads: p.strandsPods,
-			EndedHalts:       p.endedHalts,
+			Want:              p.Cluster.Topology,
+			Plan:              p.Plan,
+			Steps:             p.Steps,
+			Rolling:           p.rollingSettings(),
+			Emptying:          p.emptying,
+			LosingBalancers:   p.losing,
+			StrandsVolumes:    p.strandsDisk,
+			SurgeRoom:         p.surgeRoom,
+			StrandedWorkloads: p.strandedWorkloads,
+			EndedHalts:        p.endedHalts,
 		},
 		Statuses:       p.untagged,
 		Committed:      p.Comparison.Want,
