@@ -444,7 +444,7 @@ func (s stage) applyWithQuorate(t *testing.T, w *kopstest.World, page *writesPag
 		switch {
 		case result.Report.State() == apply.Failed:
 			t.Fatal(result.Report.Reason())
-		case !result.Status.Applied:
+		case !result.Status.Reconcile.Finished: // the success would wait for the health checks of load balancers, in real time
 			return fmt.Errorf("%s\n%.2000s", result.Status.SyncReason(), formatChanges(result))
 		}
 		return nil
