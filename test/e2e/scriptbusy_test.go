@@ -158,11 +158,12 @@ func (r *busyRun) followQuorate(ts *testscript.TestScript, _ bool, args []string
 // node, and then the pods that moved to it, takes six.
 const stallReconciles = 12
 
+// awaitEndOrStall counts a rollout as finished once only the five minutes of its evicted workloads on the new nodes are left.
 func (r *busyRun) awaitEndOrStall(ts *testscript.TestScript, service string) (finished bool) {
 	var last string
 	for idle := 0; idle < stallReconciles; idle++ {
 		log := ts.ReadFile(service + ".log")
-		if strings.Contains(log, "sync=Synced") {
+		if strings.Contains(log, "sync=Synced") || strings.Contains(log, "the nodes are done") {
 			return true
 		}
 		awaitFile(ts, "msg=reconciled", service+".log", len(log))
