@@ -5,15 +5,19 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/quorate/quorate/internal/format"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
@@ -22,6 +26,7 @@ func TestSelfHostedScript(t *testing.T) {
 	t.Parallel()
 	params := scriptParams(install(t, nil))
 	params.Cmds["run-pods"] = runPodsCommand
+	params.Cmds["end-trial"] = endTrialCommand
 	runScripts(t, params, "testdata/selfhosted")
 }
 
@@ -64,4 +69,28 @@ func runPodsCommand(ts *testscript.TestScript, neg bool, args []string) {
 		return cmd, "http://" + address + container.ReadinessProbe.HTTPGet.Path
 	}
 	runDuringScript(t, ts, func(ctx context.Context) error { return api.RunProcesses(ctx, launch) })
+}
+
+// endTrialCommand is: end-trial CLUSTER
+//
+// It edits watch.json, so that each evicted workload has run on the new nodes for another hour. Use it once the nodes are done: the
+// service then leaves the document alone, and reads it at its next drift check.
+func endTrialCommand(ts *testscript.TestScript, neg bool, args []string) {
+	requireUsage(ts, !neg && len(args) == 1, "end-trial CLUSTER")
+	path := "/state.example.com/.quorate/" + args[0] + "/watch.json"
+
+	var record records.Watch
+	ts.Check(format.Unmarshal(path, []byte(getFromRegion(ts, path)), &record))
+	for _, workload := range record.Workloads {
+		for template, since := range workload.Tried {
+			if !since.IsZero() {
+				workload.Tried[template] = since.Add(-time.Hour)
+			}
+		}
+	}
+	record.Serial++ // or the copy in rollout.json would count
+
+	data, err := format.MarshalIndent(path, record)
+	ts.Check(err)
+	callFromScript(ts, http.MethodPut, path, string(data))
 }
