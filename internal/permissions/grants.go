@@ -88,7 +88,7 @@ var planGrants = []grant{
 			"pki/issued/*", "pki/ssh/public/*",
 		}, []string{
 			"drift.json", "identity.json", "lease.json", "pause.json", "pki/*",
-			"restore.json", "rollout.json", "settings.json", "status.json",
+			"restore.json", "rollout.json", "settings.json", "status.json", "watch.json",
 		}),
 	},
 	{
