@@ -61,7 +61,7 @@ func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
 	}
 }
 
-// probeHealth observes and publishes the health of a cluster, and reports whether it has changed.
+// probeHealth observes and publishes the health of a cluster, and reports whether that or the verdict of the watch has changed.
 func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster desired.Cluster, interval time.Duration) bool {
 	ctx, probe := watchdog.Begin(ctx, "health probes")
 	defer probe.End()
@@ -80,13 +80,13 @@ func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster 
 
 	limited, cancel := context.WithTimeout(access.WithCachedKeys(ctx), probeTimeout)
 	defer cancel()
-	report := s.reconciler.Probe(limited, cluster)
+	report, changesVerdict := s.reconciler.Probe(limited, cluster)
 	s.access.Disconnect(cluster.Name)
 
 	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) { // a shutdown makes probes fail
 		return false
 	}
-	return r.publisher.SetHealth(ctx, cluster.Name, report)
+	return r.publisher.SetHealth(ctx, cluster.Name, report) || changesVerdict
 }
 
 func laterTime(a, b time.Time) time.Time {

@@ -50,10 +50,16 @@ func keyOf(balancer actual.Balancer) string { return string(balancer.Kind()) + "
 func (p *pass) addBalancers() {
 	for _, seen := range p.Balancers {
 		b, isKnown := p.record.Balancers[keyOf(seen)]
+
+		// A search that has failed may have missed any number of them.
+		if id := "load-balancer/" + seen.Name(); seen.Err != nil && seen.ID == "" && !p.isIgnored(id) {
+			p.HasAllBalancers = false
+			p.awaitReading(id, "the cluster's load balancers: "+awscall.Explain(seen.Err), false)
+		}
+
 		if !isKnown {
-			hasTarget := slices.ContainsFunc(p.Instances, func(instance topology.Instance) bool { return seen.Targets[instance.ID] != "" })
 			mayHaveTarget := seen.Err != nil && seen.ID != "" && p.IsAboutToWrite
-			if !p.isOpen || (!hasTarget && !mayHaveTarget) {
+			if !p.isOpen || (!p.hasTarget(seen) && !mayHaveTarget) {
 				continue
 			}
 			b = Balancer{IsUnread: seen.Err != nil, FailedBefore: p.listUnhealthy(seen)}
@@ -76,6 +82,11 @@ func (p *pass) addBalancers() {
 			p.record.Balancers[key] = p.followPods(b, seen)
 		}
 	}
+}
+
+// hasTarget reports whether a load balancer has a target in the cluster, whatever its health.
+func (p *pass) hasTarget(seen actual.Balancer) bool {
+	return slices.ContainsFunc(p.Instances, func(instance topology.Instance) bool { return seen.Targets[instance.ID] != "" })
 }
 
 func (p *pass) findBalancer(id string) (_ actual.Balancer, isRead bool) {
@@ -104,6 +115,11 @@ func (p *pass) followPods(b Balancer, seen actual.Balancer) Balancer {
 		return !slices.ContainsFunc(p.pods.byWorkload[id], func(pod kube.Pod) bool { return pod.Ready })
 	}
 	kept, _ := lists.Partition(b.Workloads, hasNoReadyPod)
+
+	// Say a canary joins the others, and never starts. Its owner answers for that.
+	if len(b.Workloads) > 0 {
+		_, workloads = lists.Partition(workloads, hasNoReadyPod)
+	}
 	b.Workloads = lists.Union(kept, workloads)
 
 	// What runs when a change begins is that change's to keep. Of a revision that is deployed during it, the owner answers for the start.
@@ -188,16 +204,41 @@ func (p *pass) judgeBalancers() {
 }
 
 // isGivenUp reports whether the owner of a load balancer has deleted it. A target group may outlast that, and its targets are unused then.
+// It is also true of one that could not be read at first, and turns out to belong to another cluster of the VPC.
 func (p *pass) isGivenUp(b Balancer, seen actual.Balancer) bool {
+	if isFirstRead := b.IsUnread && seen.Err == nil; isFirstRead && len(b.Groups) == 0 && !p.hasTarget(seen) {
+		return true
+	}
+
 	hasServed := false
 	for id, state := range seen.Targets {
 		if state != actual.TargetUnused {
 			return false
 		}
-		_, isExcused := b.FailedBefore[id]
-		hasServed = hasServed || (!isExcused && !p.pods.instances[id].Launched.After(b.Proven))
+		hasServed = hasServed || p.hasServed(b, id)
 	}
-	return seen.IsDeleted || (hasServed && len(b.Workloads) == 0)
+	return seen.IsDeleted || hasServed
+}
+
+// hasServed reports whether an instance, or a pod that is still on it, has been a healthy target. Its zone is not why it is unused then.
+func (p *pass) hasServed(b Balancer, instance string) bool {
+	if len(b.Workloads) == 0 {
+		_, isExcused := b.FailedBefore[instance]
+		return !isExcused && !p.pods.instances[instance].Launched.After(b.Proven)
+	}
+
+	// Some pods may have been in a zone that it lacks from the start. If all that it has reached are still there, one is not.
+	proven := 0
+	isHere := false
+	for _, id := range b.Workloads {
+		for _, pod := range p.pods.byWorkload[id] {
+			if pod.Ready && !pod.Created.After(b.Proven) {
+				proven++
+				isHere = isHere || p.pods.nodes[pod.Node].Instance == instance
+			}
+		}
+	}
+	return isHere && proven >= b.Best && !b.hasFailed()
 }
 
 // judgeBalancer returns a load balancer after an observation that has its targets.
@@ -265,8 +306,8 @@ type groupReading struct {
 	healthy int
 	newest  time.Time
 	failing []unit
-	// spared counts the nodes that need not be healthy.
-	spared int
+	// spared counts the nodes that need not be healthy, and unused those that have come to a zone which the load balancer lacks.
+	spared, unused int
 }
 
 // readGroups reads the nodes that should be healthy in a load balancer. It also returns the load balancer with what they have shown.
@@ -294,6 +335,9 @@ func (p *pass) readGroups(b Balancer, seen actual.Balancer) (Balancer, map[topol
 			delete(b.FailedBefore, instance.ID)
 		default:
 			group.failing = append(group.failing, p.describeTarget(instance, state))
+			if _, isExcused := b.FailedBefore[instance.ID]; state == actual.TargetUnused && !isExcused {
+				group.unused++
+			}
 		}
 		groups[ref] = group
 
@@ -327,7 +371,7 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 
 		// Health has a finding of its own for a group that lacks nodes. But damage does not end because its nodes are terminated.
 		size := group.healthy + len(group.failing)
-		if b.IsDamaged {
+		if b.hasFailed() {
 			size = max(size, p.SizeOf(ref)-group.spared)
 		}
 		if ref.Kind == topology.KindAutoScalingGroup {
@@ -341,7 +385,7 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 		size = max(0, size-len(excused))
 
 		wanted += size
-		best += min(group.healthy, size)
+		best += min(group.healthy, max(0, size-group.unused))
 		now.working += group.healthy
 		now.newest = later(now.newest, group.newest)
 		now.failing = append(now.failing, group.failing...)

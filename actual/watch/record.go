@@ -81,6 +81,33 @@ func (r Record) WithDrains(seen actual.Observation, instances []string) Record {
 	return r
 }
 
+// OnlyDamage returns the record without the subjects that have not failed. It is for a time when everything is down on purpose.
+func (r Record) OnlyDamage() Record {
+	r = r.clone()
+	maps.DeleteFunc(r.Balancers, func(_ string, b Balancer) bool { return !b.IsDamaged })
+	maps.DeleteFunc(r.Checks, func(_ string, check Check) bool { return !check.IsDamaged })
+	maps.DeleteFunc(r.Workloads, func(id string, w Workload) bool { return !w.IsDamaged && !r.isBehindBalancer(id) })
+	return Record{Balancers: r.Balancers, Workloads: r.Workloads, Checks: r.Checks}
+}
+
+func (r Record) isBehindBalancer(workload string) bool {
+	for _, balancer := range r.Balancers {
+		if slices.Contains(balancer.Workloads, workload) {
+			return true
+		}
+	}
+	return false
+}
+
+// WithDamageOf returns the record with the damage of an earlier one, which could not be read when this one began.
+func (r Record) WithDamageOf(earlier Record) Record {
+	r, earlier = r.clone(), earlier.OnlyDamage()
+	maps.Copy(r.Balancers, earlier.Balancers)
+	maps.Copy(r.Workloads, earlier.Workloads)
+	maps.Copy(r.Checks, earlier.Checks)
+	return r
+}
+
 // NeedsBaseline reports whether the next observation should search for the cluster's load balancers.
 func (r Record) NeedsBaseline(now time.Time) bool {
 	return r.IsOpen(now) && (!r.HasBaseline || r.IsUnproven)

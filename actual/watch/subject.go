@@ -36,12 +36,17 @@ type Subject struct {
 	Commit string `json:"commit,omitempty"`
 	// HasRelapsed is set once it has lacked something that had worked, and that no move explains.
 	HasRelapsed bool `json:"relapsed,omitempty"`
+	// RelapsedAt is set once that has lasted, and until it gains something back. Replacing what fails does not end it.
+	RelapsedAt time.Time `json:"relapsedAt,omitzero"`
 	// IsDamaged is set from when its time is up until it has recovered.
 	IsDamaged bool `json:"damaged,omitempty"`
 
 	// isFine is set if the latest observation has shown that it lacks nothing.
 	isFine bool
 }
+
+// hasFailed reports whether what the subject lacks is more than a move. Deleting a pod or a node then mends nothing.
+func (s Subject) hasFailed() bool { return s.IsDamaged || !s.RelapsedAt.IsZero() }
 
 // A Problem says what a subject lacks.
 type Problem struct {
@@ -64,7 +69,9 @@ type unit struct {
 	created time.Time
 	// isInPlace is set if its node is Ready and stays, so that no move explains the failure.
 	isInPlace bool
-	problem   Problem
+	// isBetweenCrashes is set for a pod that is ready, but has restarted several times and did so recently.
+	isBetweenCrashes bool
+	problem          Problem
 }
 
 // A reading is the state of a subject in one observation.
@@ -92,9 +99,11 @@ type verdict struct {
 // Each pod and target has a clock of its own. Say a group of 200 Spot workers loses one every two minutes, and a new target needs three
 // to become healthy. Its load balancer is never complete, although nothing is wrong with it.
 //
-//nolint:funlen // the time limits of one subject read from top to bottom
+//nolint:funlen,gocognit // the time limits of one subject read from top to bottom
 func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
-	hasRelapsed := func(each unit) bool { return each.isInPlace && !each.created.After(s.Proven) }
+	hasRelapsed := func(each unit) bool {
+		return each.isInPlace && !each.created.After(s.Proven) && !each.isBetweenCrashes
+	}
 	missing := now.needed - now.working
 
 	// Among hundreds of pods, one is always broken for a reason of its own.
@@ -142,7 +151,16 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 		due = deadlines[missing-1]
 	}
 
-	// Auto Scaling may replace each unhealthy target before its time is up.
+	// Auto Scaling may replace each unhealthy target before its time is up, and on call may delete each failing pod.
+	if missing < s.Problem.Missing {
+		s.RelapsedAt = time.Time{}
+	}
+	if missing > moving && s.HasRelapsed && p.At.Sub(s.ShortSince) >= outageLimit {
+		s.RelapsedAt = cmp.Or(s.RelapsedAt, p.At)
+	}
+	if end := s.RelapsedAt.Add(p.Limit); !s.RelapsedAt.IsZero() && end.Before(due) {
+		due = end
+	}
 	if down := s.ShortSince.Add(now.downLimit); now.working == 0 && down.Before(due) {
 		due = down
 	}
@@ -156,8 +174,10 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	}
 	s.Problem.Missing, s.Problem.Needed = missing, now.needed
 
-	isIsolated := missing <= now.needed/unitsPerIsolatedFailure
-	return s, verdict{due: due, hasRelapsed: missing > moving, isIsolated: isIsolated}
+	// A pod that has crashed a few times while it waited for its database would otherwise delay the success by ten minutes.
+	running, _ := lists.Partition(now.failing, func(each unit) bool { return each.isBetweenCrashes })
+	isIsolated := missing-len(running) <= now.needed/unitsPerIsolatedFailure
+	return s, verdict{due: due, hasRelapsed: missing > moving || !s.RelapsedAt.IsZero(), isIsolated: isIsolated}
 }
 
 // later returns the later of two times.

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/lists"
 )
 
 const (
@@ -55,6 +56,8 @@ type Result struct {
 	Damage []condition.Condition
 	// DamagedBy is the commit that it has followed, or empty.
 	DamagedBy string
+	// Mending is set for some minutes after a later commit, which may be the revert or the fix. It has not failed before then.
+	Mending condition.Condition
 	// Regressions has the checks that began to fail later. They degrade the cluster, and fail no commit.
 	Regressions []condition.Condition
 	// Pending has the subjects that are short, and still have time.
@@ -92,7 +95,17 @@ func Advance(previous Record, in Input) (Record, Result) {
 	p.judgeChecks()
 	p.dropUnneeded()
 
-	p.record.HasBaseline = p.isOpen && (p.record.HasBaseline || in.HasAllBalancers)
+	// A load balancer needs several checks to trust a target again. Until then, a revert would be told to revert the change.
+	isLater := p.record.IsUnproven && p.record.Commit != p.result.DamagedBy
+	isOlder := func(damage condition.Condition) bool { return damage.Since.Before(p.record.Disturbed) }
+	if end := p.record.Disturbed.Add(min(p.Limit, relapseLimit)); isLater && in.At.Before(end) && len(p.result.Damage) > 0 {
+		if first := p.result.Damage[0]; lists.Every(p.result.Damage, isOlder) {
+			p.result.Mending = condition.Of(condition.RecoveryAwaited, "why", first.Args["why"]).WithPeriod(p.record.Disturbed, end)
+			p.dueAt(end)
+		}
+	}
+
+	p.record.HasBaseline = p.isOpen && (p.record.HasBaseline || p.HasAllBalancers)
 
 	isUnread := slices.ContainsFunc(p.waits, func(wait condition.Condition) bool { return wait.Is(condition.CheckUnknown) })
 	if p.record.IsUnproven && !in.At.Before(p.settlesAt) && !isUnread {
@@ -195,14 +208,9 @@ func (p *pass) dropUnneeded() {
 	}
 
 	maps.DeleteFunc(p.record.Balancers, func(_ string, b Balancer) bool { return b.isFine })
-
-	isBehindBalancer := map[string]bool{}
-	for _, balancer := range p.record.Balancers {
-		for _, id := range balancer.Workloads {
-			isBehindBalancer[id] = true
-		}
-	}
-	maps.DeleteFunc(p.record.Workloads, func(id string, w Workload) bool { return (w.isFine || !w.IsEvicted) && !isBehindBalancer[id] })
+	maps.DeleteFunc(p.record.Workloads, func(id string, w Workload) bool {
+		return (w.isFine || !w.IsEvicted) && !p.record.isBehindBalancer(id)
+	})
 }
 
 // A subjectID tells findings with the same message apart.

@@ -432,6 +432,72 @@ func TestLoadBalancersOfNodes(t *testing.T) {
 				w.Errorf("it follows %q", w.result.DamagedBy)
 			}
 		},
+		"a target that is replaced again and again is found, although another works": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			w.target(actual.TargetUnhealthy, "b")
+			for i, lost := 0, "b"; i < 4; i++ {
+				w.want(3*time.Minute, condition.RecoveryAwaited)
+				w.terminate(lost)
+				w.want(0, condition.RecoveryAwaited)
+				lost = fmt.Sprint("x", i)
+				w.launch(web, "old", lost)
+			}
+			w.want(4*time.Minute, condition.TargetsMissing)
+		},
+		"a later commit has time to mend it": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			if w.observe(time.Minute); w.result.Mending.IsSet() {
+				w.Error("the commit that did the damage gets more time")
+			}
+			w.record = w.record.WithDisturbance(w.At, "the revert")
+			if w.want(299*time.Second, condition.TargetsMissing); !w.result.Mending.Is(condition.RecoveryAwaited) {
+				w.Error("the revert has failed before its targets could be healthy")
+			}
+			if w.observe(time.Second); w.result.Mending.IsSet() {
+				w.Error("the revert still has time")
+			}
+		},
+		"damage outlasts a restore": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.observe(time.Minute)
+			w.record = w.record.OnlyDamage()
+			w.want(time.Hour, condition.TargetsMissing)
+		},
+		"and a write while the record could not be read": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.observe(time.Minute)
+			stored := w.record
+			w.record = Record{}
+			w.write()
+			w.record = w.record.WithDamageOf(stored)
+			w.want(time.Hour, condition.TargetsMissing)
+		},
+		"a search that has failed is no success": func(w *world) {
+			w.Balancers = []actual.Balancer{{Ref: topology.Given("classic"), Err: errors.New("throttled")}}
+			w.write()
+			w.want(20*time.Minute, condition.CheckUnknown)
+		},
+		"one that could not be read at first may be another cluster's": func(w *world) {
+			w.Balancers[0].Groups, w.Balancers[0].Err, w.Balancers[0].Targets = nil, errors.New("throttled"), map[string]actual.TargetState{}
+			w.write()
+			w.Balancers[0].Err = nil
+			w.target(actual.TargetHealthy, "foreign")
+			w.want(20*time.Minute, "")
+		},
+		"a surge does not stand in for a new node in a zone that it lacks": func(w *world) {
+			w.write()
+			w.resize(web, 3)
+			w.launch(web, "new", "c", "surge")
+			w.target(actual.TargetUnused, "c")
+			w.target(actual.TargetHealthy, "surge")
+			w.observe(time.Minute)
+			w.terminate("a")
+			w.want(20*time.Minute, "")
+		},
 		"it is ignored": func(w *world) {
 			w.write()
 			w.target(actual.TargetUnhealthy, "a", "b")
@@ -507,6 +573,46 @@ func TestLoadBalancersOfPods(t *testing.T) {
 			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
 			w.target(actual.TargetUnhealthy, "a", "b")
 			w.want(20*time.Minute, "")
+		},
+		"unless that is only a restart": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			for i := range w.Kubernetes.Pods {
+				w.Kubernetes.Pods[i].Revision, w.Kubernetes.Pods[i].RestartedAt = "2", w.At
+			}
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"a canary that never starts is its owner's": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			w.Kubernetes.Replicas[shop], w.Kubernetes.Pods = 1, w.Kubernetes.Pods[:1]
+			canary := w.addPod("b")
+			canary.Workload, canary.Ready, canary.Problem = "shop/Deployment/canary", false, "is not ready"
+			w.Kubernetes.Replicas[canary.Workload] = 1
+			w.want(20*time.Minute, "")
+		},
+		"so is a broken revision after a scale-down": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
+			w.Kubernetes.Replicas[shop], w.Kubernetes.Pods = 0, nil
+			w.observe(time.Minute)
+			w.deploy("a", "b")
+			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
+			w.setPods("a", false)
+			w.setPods("b", false)
+			w.want(20*time.Minute, "")
+		},
+		"its owner deletes the listener": func(w *world) {
+			w.write()
+			w.target(actual.TargetUnused, "a", "b")
+			w.want(20*time.Minute, "")
+		},
+		"pods that move to a zone which it lacks are a loss": func(w *world) {
+			w.replace("a", "c")
+			w.replace("b", "d")
+			w.target(actual.TargetUnused, "c", "d")
+			w.want(15*time.Minute, condition.TargetsMissing)
 		},
 		"scaling to zero and back mends nothing": func(w *world) {
 			w.write()
@@ -664,6 +770,57 @@ func TestWorkloads(t *testing.T) {
 			w.want(15*time.Minute, condition.WorkloadNotRecovered)
 			w.Stranded = []string{shop}
 			w.want(0, "")
+		},
+		"a restart of its owner's broken revision stays its owner's": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.Kubernetes.Pods[1].Revision = "2"
+			w.setPods("c", false)
+			w.observe(time.Minute)
+			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[0].RestartedAt = "3", w.At
+			w.setPods("b", false)
+			w.want(20*time.Minute, "")
+		},
+		"deleting a pod that has begun to crash does not give the success back": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.setPods("c", false)
+			w.want(3*time.Minute, condition.RecoveryAwaited)
+			w.Kubernetes.Pods = w.Kubernetes.Pods[:1]
+			w.addPod("c")
+			w.setPods("c", false)
+			w.want(12*time.Minute, condition.RecoveryAwaited)
+			w.want(time.Minute, condition.WorkloadNotRecovered)
+		},
+		"a moved pod that keeps restarting is found, although it is ready": func(w *world) {
+			w.replace("a", "c")
+			w.Kubernetes.Pods[1].Restarting = true
+			w.want(14*time.Minute, "")
+			w.want(time.Minute, condition.WorkloadNotRecovered)
+		},
+		"a Spot loss of all its pods has the time of a move": func(w *world) {
+			w.replace("a", "c")
+			w.observe(time.Minute)
+			w.terminate("b", "c")
+			w.addPod("")
+			w.addPod("")
+			w.want(14*time.Minute, condition.RecoveryAwaited)
+		},
+		"the change of next week does not answer for this eviction": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.At = w.At.Add(7 * 24 * time.Hour)
+			w.write()
+			w.setPods("c", false)
+			w.want(20*time.Minute, "")
+		},
+		"the next rollout judges a pod on an old node by its successor": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.write("c")
+			w.Outdated = map[string]bool{"c": true}
+			w.setPods("c", false)
+			w.want(20*time.Minute, "")
 		},
 		"a pod in its grace period is not due": func(w *world) {
 			w.write("a")

@@ -87,12 +87,21 @@ func (x podIndex) countWanted(id string) (wanted int, isExact bool) {
 	return wanted, false
 }
 
+// findNewest returns when the newest pod of a workload was created.
+func (x podIndex) findNewest(id string) (created time.Time) {
+	for _, pod := range x.byWorkload[id] {
+		created = later(created, pod.Created)
+	}
+	return created
+}
+
 // follow returns the entry of a workload that the watch does not know yet.
 func (x podIndex) follow(id string) Workload {
 	w := Workload{Tried: map[string]time.Time{}}
 	revisions := map[string]bool{}
 	for _, pod := range x.byWorkload[id] {
 		revisions[pod.Revision] = true
+		w.RestartedAt = later(w.RestartedAt, pod.RestartedAt)
 		if pod.Ready {
 			w.Best++
 		}
@@ -119,16 +128,29 @@ func (x podIndex) adoptRevisions(id string, w Workload) Workload {
 	return w
 }
 
+// adoptRestart returns a workload with the revision that kubectl rollout restart has made of one that it knows. Say a change has revoked
+// a permission, and on call restarts the application. Its pods fail under a new revision, but their owner has changed nothing.
+func (x podIndex) adoptRestart(id string, w Workload) Workload {
+	restarted, earlier := lists.Partition(x.byWorkload[id], func(pod kube.Pod) bool { return pod.RestartedAt.After(w.RestartedAt) })
+	isOwners := slices.ContainsFunc(earlier, w.isOfOwner)
+
+	for _, pod := range restarted {
+		if !isOwners && len(w.Revisions) > 0 {
+			w.Revisions = lists.Union(w.Revisions, []string{pod.Revision})
+		}
+		w.RestartedAt = later(w.RestartedAt, pod.RestartedAt)
+	}
+	return w
+}
+
 // markEvicted records in all that a node with a pod of the workload is drained.
 func (x podIndex) markEvicted(all map[string]Workload, id string) {
 	w, isFollowed := all[id]
 	if !isFollowed {
 		w = x.follow(id)
 	}
-	for _, pod := range x.byWorkload[id] {
-		if !w.IsEvicted {
-			w.Unmoved = later(w.Unmoved, pod.Created)
-		}
+	if !w.IsEvicted {
+		w.Unmoved = x.findNewest(id)
 	}
 	w.IsEvicted, w.IsMoving = true, true
 	all[id] = x.adoptRevisions(id, w)
@@ -139,6 +161,18 @@ func (x podIndex) markEvicted(all map[string]Workload, id string) {
 func (p *pass) addWorkloads() {
 	if !p.isOpen {
 		return
+	}
+
+	// The next change may begin before an observation has dropped the evictions of the last. With the CLI, that can be a week later.
+	for id, w := range p.record.Workloads {
+		switch {
+		case !w.IsEvicted || !w.ShortSince.IsZero():
+		case !p.isAfterWrite:
+			p.record.Workloads[id] = p.pods.follow(id)
+		case p.IsAboutToWrite && !p.record.IsUnproven:
+			w.Unmoved = later(w.Unmoved, p.pods.findNewest(id))
+			p.record.Workloads[id] = w
+		}
 	}
 
 	for _, id := range p.pods.listWorkloadsOn(func(instance string) bool { return p.IsAboutToWrite && p.Outdated[instance] }) {
@@ -173,7 +207,7 @@ func (p *pass) judgeWorkloads() {
 		case p.Kubernetes.HasPodsOf(id):
 			w, judged = p.judgeWorkload(id, w, hasSurge)
 		case p.Kubernetes.IsAtLeast(id, w.Best) && w.ShortSince.IsZero():
-			w.isFine = true
+			w.Best, w.isFine = min(w.Best, p.Kubernetes.Replicas[id]), true
 		case w.IsEvicted && p.Kubernetes.Nodes.HasAccess:
 			p.awaitReading(id, "the pods of "+id, false)
 		}
@@ -200,13 +234,7 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 	}
 	w.Tried = cloneMap(w.Tried)
 
-	// Say on call restarts a workload that is failing. Its pods get a new revision, but their owner has changed nothing.
-	for _, pod := range p.pods.byWorkload[id] {
-		if pod.RestartedAt.After(w.RestartedAt) && !w.ShortSince.IsZero() {
-			w.Revisions = lists.Union(w.Revisions, []string{pod.Revision})
-		}
-		w.RestartedAt = later(w.RestartedAt, pod.RestartedAt)
-	}
+	w = p.pods.adoptRestart(id, w)
 
 	ready, placed := 0, 0
 	for _, pod := range p.pods.byWorkload[id] {
@@ -242,7 +270,11 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 	}
 
 	now := p.readPods(w.Subject, map[string]Workload{id: w}, judge)
-	if now.needed > 1 && p.record.IsUnproven {
+
+	// A Spot interruption may take all pods at once. They have the time of any move, unless their successors fail.
+	isFailing := func(pod kube.Pod) bool { return pod.Problem != "" && !pod.Starting && p.pods.nodes[pod.Node].Ready }
+	isDueBack := w.IsMoving || slices.ContainsFunc(p.pods.byWorkload[id], isFailing)
+	if now.needed > 1 && p.record.IsUnproven && isDueBack {
 		now.downLimit = kube.StartupTime
 	}
 
@@ -265,8 +297,10 @@ type podJudge func(w Workload, pod kube.Pod) (_ Problem, isOwners bool)
 
 // judgeReadiness is the [podJudge] of a workload.
 func (s Subject) judgeReadiness(w Workload, pod kube.Pod) (_ Problem, isOwners bool) {
-	// A pod in a crash loop is ready now and then.
-	if pod.Ready && (!s.IsDamaged || !pod.Restarting) {
+	// A pod in a crash loop is ready now and then. One that has not moved may have been like that for weeks.
+	hasMoved := w.IsEvicted && pod.Created.After(w.Unmoved)
+	isLooping := pod.Restarting && (hasMoved || s.IsDamaged)
+	if pod.Ready && !isLooping {
 		return Problem{}, false
 	}
 	return describePod(pod), w.isOfOwner(pod)
@@ -310,10 +344,10 @@ func (p *pass) readPods(s Subject, workloads map[string]Workload, judge podJudge
 		}
 
 		// The owner's failing pods excuse only those that they have displaced. A deployment that is stuck has them beside the old ones.
-		excused += max(0, min(ofOwner, min(replicas, w.Best)-(len(present)-ofOwner)))
+		excused += max(0, min(ofOwner, min(replicas, s.Best)-(len(present)-ofOwner)))
 
 		// A StatefulSet replaces a pod only after its grace period, which may be hours. But deleting a failing pod mends nothing.
-		terminating, _ := lists.Partition(others, func(pod kube.Pod) bool { return pod.Terminating && !s.IsDamaged })
+		terminating, _ := lists.Partition(others, func(pod kube.Pod) bool { return pod.Terminating && !s.hasFailed() })
 		excused += max(0, min(len(terminating), replicas-len(present)))
 		for range replicas - len(present) - len(terminating) {
 			absent = append(absent, unit{problem: describeAbsence(id, len(present), replicas)})
@@ -337,7 +371,13 @@ func isPresent(pod kube.Pod) bool { return pod.Ready || pod.Problem != "" }
 
 func (x podIndex) describeUnit(pod kube.Pod, problem Problem) unit {
 	node := x.nodes[pod.Node]
-	return unit{name: pod.Name, created: pod.Created, isInPlace: node.Ready && !node.Deleting && node.Draining.IsZero(), problem: problem}
+	return unit{
+		name:             pod.Name,
+		created:          pod.Created,
+		isInPlace:        node.Ready && !node.Deleting && node.Draining.IsZero(),
+		isBetweenCrashes: pod.Ready && pod.Restarting,
+		problem:          problem,
+	}
 }
 
 func describePod(pod kube.Pod) Problem {

@@ -46,16 +46,17 @@ func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.C
 	return condition.First(seen.checkOtherGroups(group), s.Record.checkCanary(seen, group, id, drains))
 }
 
-// checkDamage returns a wait if the watch has found damage that began during a group's attempt. Damage that is older does not stop the
-// attempt, which may be its fix.
+// checkDamage returns a wait if the watch has found damage that began during a group's attempt. If there is older damage, the attempt
+// may be its fix, and goes on. Say the nodes of a bad image fail one by one, and a second workload falls short during the revert.
 func (a *assessment) checkDamage(group trackedGroup) condition.Condition {
 	attempt, isKnown := a.record.Attempts[group.Ref]
-	for _, damage := range a.in.Watch.Damage {
-		if isKnown && damage.Since.After(attempt.Since) {
-			return condition.Of(condition.HealthRegressed, "why", damage.Args["why"], "id", damage.About).WithSince(damage.Since)
-		}
+	isOlder := func(damage condition.Condition) bool { return !damage.Since.After(attempt.Since) }
+	if !isKnown || len(a.in.Watch.Damage) == 0 || slices.ContainsFunc(a.in.Watch.Damage, isOlder) {
+		return condition.Condition{}
 	}
-	return condition.Condition{}
+
+	damage := a.in.Watch.Damage[0]
+	return condition.Of(condition.HealthRegressed, "why", damage.Args["why"], "id", damage.About).WithSince(damage.Since)
 }
 
 // checkFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has

@@ -368,7 +368,7 @@ func (a *applier) reconcileUntilDone(
 			return result, removedWorkers, explainAWSError(result.Err)
 		case result.Status.Applied:
 			return result, removedWorkers, nil
-		case result.Status.Reconcile.Finished && len(result.Watch.Damage) > 0:
+		case result.Status.Reconcile.Finished && len(result.Watch.Damage) > 0 && !result.Watch.Mending.IsSet():
 			return result, removedWorkers, errors.New(result.Status.SyncReason().WithRemedy())
 		case !result.Status.Operation.InFlight && !result.Status.Reconcile.Finished: // a started node replacement must go on, even if the plan is refused
 			return result, removedWorkers, describeStop(result)

@@ -86,9 +86,9 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 		checks, facts.watch.checks = run.evaluateChecks(ctx, in, facts.watch.checks)
 	}
 
-	// A stop, a restore and a teardown are confirmed, and take everything down.
+	// A stop, a restore and a teardown are confirmed, and take everything down. What was damaged before must still recover.
 	if isDownOnPurpose := !in.NeedsObservation() && in.Mode != input.ModePlanOnly; isDownOnPurpose || in.Stopped {
-		facts.watch.record, facts.watch.result = watch.Record{}, watch.Result{}
+		facts.watch.record, facts.watch.result = facts.watch.record.OnlyDamage(), watch.Result{}
 	} else {
 		told := newWatchInput(in, request, record.Removal)
 		told.Checks, told.HasChecks = checks.Results, checks.AreEvaluated

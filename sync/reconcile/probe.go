@@ -21,14 +21,19 @@ const awsFactsMaxAge = 2 * time.Minute
 // Probe checks the health of a cluster. It needs no Git, kops or lock on the cluster, and uses only the cluster's name, region
 // and configBase. While the cluster is healthy and its nodes do not change, it queries only etcd and Kubernetes, and for
 // an hour after a write what the watch needs.
-func (r *Reconciler) Probe(ctx context.Context, cluster desired.Cluster) health.Report {
+//
+// changesVerdict is set if the watch now judges the latest commit otherwise. Only a reconcile can report that.
+func (r *Reconciler) Probe(ctx context.Context, cluster desired.Cluster) (_ health.Report, changesVerdict bool) {
 	last := r.health.get(cluster)
 	facts, err := r.probeHealth(ctx, cluster, last)
 	if err != nil {
 		why := condition.Of(condition.ClusterUnreachable, "what", "the cluster", "why", apply.ReasonOf(err))
-		return health.Unobserved(why, r.cfg.Now())
+		return health.Unobserved(why, r.cfg.Now()), false
 	}
-	return r.health.putProbed(cluster, last, facts)
+
+	before, now := last.watch.result, facts.watch.result
+	changesVerdict = (now.Objects() && !before.Objects()) || len(now.Damage) != len(before.Damage)
+	return r.health.putProbed(cluster, last, facts), changesVerdict
 }
 
 // probeHealth refreshes the last facts from etcd and Kubernetes. It reads AWS again only if a health problem may be due to stale

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/actual/watch"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/records"
@@ -37,10 +38,15 @@ type watchFacts struct {
 // withStored returns the facts after a read of the state store. What this process has seen since its last read still counts, unless
 // another has written meanwhile. A record that is lost or older repairs nothing.
 func (f watchFacts) withStored(stored records.Watch, err error) watchFacts {
-	f.loadErr = err
-	if stored.Serial >= f.stored.Serial && !isSameWatch(stored.Record, f.stored.Record) {
+	switch {
+	case stored.Serial < f.stored.Serial, isSameWatch(stored.Record, f.stored.Record):
+	case f.loadErr != nil && f.record.Written.After(stored.Written): // this process has written while it could not read the record
+		f.record = f.record.WithDamageOf(stored.Record)
+	default:
 		f.record = stored.Record
 	}
+
+	f.loadErr = err
 	if err == nil {
 		stored.Serial = max(stored.Serial, f.stored.Serial)
 		f.stored = stored
@@ -161,6 +167,17 @@ func (w *watchWriter) recordWrite() {
 		w.facts.record = w.facts.record.WithDisturbance(now, w.run.Commit)
 	} else {
 		w.facts.record = w.facts.record.WithWrite(now)
+	}
+
+	// Karpenter drains its own nodes, but it does so for this change.
+	if w.in.Mode.AppliesPlan() && slices.ContainsFunc(w.in.Plan.Changes, diff.Change.ReplacesKarpenterNodes) {
+		var pooled []string
+		for _, instance := range w.in.Instances {
+			if !instance.Pool.IsZero() {
+				pooled = append(pooled, instance.ID)
+			}
+		}
+		w.facts.record = w.facts.record.WithDrains(w.in.Observation, pooled)
 	}
 }
 

@@ -36,7 +36,11 @@ func (in Input) listConditions() []condition.Condition {
 
 	warnings := append(slices.Clip(in.Warnings), in.Drift.Reported)
 	if in.isFinished() {
-		return uniqueConditions(slices.Concat(in.Watch.Damage, []condition.Condition{in.Watch.Wait}, all, warnings))
+		damage := in.Watch.Damage
+		if in.Watch.Mending.IsSet() {
+			damage = []condition.Condition{in.Watch.Mending} // health still has the damage
+		}
+		return uniqueConditions(slices.Concat(damage, []condition.Condition{in.Watch.Wait}, all, warnings))
 	}
 
 	if in.waitsForDeletedGroup() {
