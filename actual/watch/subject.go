@@ -36,7 +36,7 @@ type Subject struct {
 	Commit string `json:"commit,omitempty"`
 	// HasRelapsed is set once it has lacked something that had worked, and that no move explains.
 	HasRelapsed bool `json:"relapsed,omitempty"`
-	// RelapsedAt is set once that has lasted, and until it gains something back. Replacing what fails does not end it.
+	// RelapsedAt is set once that has lasted or a pod crashes, and until it gains something back. Replacing what fails does not end it.
 	RelapsedAt time.Time `json:"relapsedAt,omitzero"`
 	// IsDamaged is set from when its time is up until it has recovered.
 	IsDamaged bool `json:"damaged,omitempty"`
@@ -69,9 +69,9 @@ type unit struct {
 	created time.Time
 	// isInPlace is set if its node is Ready and stays, so that no move explains the failure.
 	isInPlace bool
-	// isBetweenCrashes is set for a pod that is ready, but has restarted several times and did so recently.
-	isBetweenCrashes bool
-	problem          Problem
+	// isCrashing is set for a pod in a crash loop, and isBetweenCrashes instead while it is ready.
+	isCrashing, isBetweenCrashes bool
+	problem                      Problem
 }
 
 // A reading is the state of a subject in one observation.
@@ -124,7 +124,7 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	}
 	failing := map[string]time.Time{}
 	var deadlines []time.Time
-	moving := 0
+	moving, starting := 0, 0
 	for _, each := range now.failing {
 		since := cmp.Or(s.Failing[each.name], p.At)
 		if s.Failing == nil {
@@ -136,6 +136,9 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 		switch {
 		case !hasRelapsed(each):
 			moving++
+			if !each.isCrashing {
+				starting++
+			}
 		case now.working == 0:
 			limit = outageLimit
 		default:
@@ -155,7 +158,7 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	if missing < s.Problem.Missing {
 		s.RelapsedAt = time.Time{}
 	}
-	if missing > moving && s.HasRelapsed && p.At.Sub(s.ShortSince) >= outageLimit {
+	if missing > starting && (s.HasRelapsed || starting < moving) && p.At.Sub(s.ShortSince) >= outageLimit {
 		s.RelapsedAt = cmp.Or(s.RelapsedAt, p.At)
 	}
 	if end := s.RelapsedAt.Add(p.Limit); !s.RelapsedAt.IsZero() && end.Before(due) {

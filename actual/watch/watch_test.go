@@ -792,6 +792,15 @@ func TestWorkloads(t *testing.T) {
 			w.want(12*time.Minute, condition.RecoveryAwaited)
 			w.want(time.Minute, condition.WorkloadNotRecovered)
 		},
+		"nor does a second drain give a crashing pod more time": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.Kubernetes.Pods[1].Restarting = true
+			w.observe(10 * time.Minute)
+			w.replace("c", "d")
+			w.setPods("d", false)
+			w.want(6*time.Minute, condition.WorkloadNotRecovered)
+		},
 		"a moved pod that keeps restarting is found, although it is ready": func(w *world) {
 			w.replace("a", "c")
 			w.Kubernetes.Pods[1].Restarting = true

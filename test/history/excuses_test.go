@@ -170,7 +170,9 @@ func (c *cluster) recordMarks(g *group) {
 
 // isUnsettled reports whether a group differs from Git, or is not in full service.
 func (c *cluster) isUnsettled(g *group) bool {
-	isFlawed := func(i *instance) bool { return i.hasForeignSetting || i.isDrifted() || crashesApplication(i.Type) }
+	isFlawed := func(i *instance) bool {
+		return i.hasForeignSetting || i.isDrifted() || crashesApplication(i.Type) || time.Now().Before(i.unhealthyUntil)
+	}
 	if g.hasForeignSetting || c.count(g, isFlawed) > 0 || c.lacksNode(g.name) {
 		return true
 	}
