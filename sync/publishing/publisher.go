@@ -141,7 +141,8 @@ func (entry *publication) replaceStatus(next status.Status) {
 		next = next.WithHealth(last.Health)
 	}
 
-	next.Reconcile = status.Reconcile{Deleted: next.Reconcile.Deleted} // the other fields would keep the whole plan in memory
+	// The other fields would keep the whole plan in memory.
+	next.Reconcile = status.Reconcile{Deleted: next.Reconcile.Deleted, Finished: next.Reconcile.Finished}
 	entry.status = next
 }
 

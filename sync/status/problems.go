@@ -133,7 +133,7 @@ func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ proble
 		return problem{kind: EventHalted, source: sourceHalt, why: c}, s.Operation.Halted // it remains while a fix waits for its turn
 	case c.Is(driftSummaries...):
 		return problem{}, false // listProblems adds each drifted field
-	case s.Reconcile.Finished && c.Code == condition.CodeHealthRegressed && s.Health.NeedsAttention():
+	case s.Reconcile.Finished && c.Code == condition.CodeHealthRegressed:
 		return problem{}, false // the watch's damage is notified as a problem of health
 	case isFirst && s.Sync == Blocked:
 		return problem{kind: EventBlocked, source: from, why: c, isMain: true}, true

@@ -221,6 +221,10 @@ func repeatsNotice(c *cluster, n notify.Notice) string {
 			return ""
 		}
 
+		if earlier.Kind == status.EventBlocked && earlier.Sentence == n.Sentence && slices.Contains(healthAlarms, n.Kind) {
+			return fmt.Sprintf("[%s] was notified as blocked, and again as %s", n.Code, n.Kind)
+		}
+
 		isSameProblem := earlier.Since.Equal(n.Since) || (c.service.interruptedAt.After(earlier.at) && c.changedAt().Before(earlier.at))
 		if earlier.Kind == n.Kind && earlier.Code == n.Code && earlier.Sentence == n.Sentence && isSameProblem {
 			return fmt.Sprintf("%s [%s] was notified twice", n.Kind, n.Code)
