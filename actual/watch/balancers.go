@@ -296,7 +296,8 @@ func (p *pass) readServedPods(b Balancer, seen actual.Balancer) (Balancer, readi
 			return Problem{}, false
 		}
 		isNeverReached := w.isOfOwner(pod) && !slices.Contains(b.Reached, pod.Revision)
-		return Problem{Text: "the target of pod " + pod.Name + " on " + pod.Node + " " + describeState(state)}, isNeverReached && !hadFailed
+		problem := Problem{Text: "the target of pod " + pod.Name + " on " + pod.Node + " " + describeState(state)}
+		return problem, isNeverReached && b.ShortSince.IsZero()
 	}
 	return b, p.readPods(b.Subject, workloads, judge)
 }
@@ -314,6 +315,7 @@ type groupReading struct {
 func (p *pass) readGroups(b Balancer, seen actual.Balancer) (Balancer, map[topology.Ref]groupReading) {
 	groups := map[topology.Ref]groupReading{}
 	b.FailedBefore = cloneMap(b.FailedBefore)
+	isServing := slices.ContainsFunc(p.Instances, func(instance topology.Instance) bool { return seen.Targets[instance.ID] == actual.TargetHealthy })
 
 	for _, instance := range p.Instances {
 		if !p.mayServe(instance, b.Groups) {
@@ -322,8 +324,9 @@ func (p *pass) readGroups(b Balancer, seen actual.Balancer) (Balancer, map[topol
 		ref, state := instance.Owner(), seen.Targets[instance.ID]
 		isHealthy := state == actual.TargetHealthy
 
-		// A controller may deregister a node that an operator has cordoned. But a cordon does not mend one that was failing.
-		isWithdrawn := !isHealthy && p.Kubernetes.Nodes.ByInstance[instance.ID].IsCordonedByOthers() && b.Failing[instance.ID].IsZero()
+		// A controller may deregister a node that an operator has cordoned. But a cordon does not mend one that was failing, or an outage.
+		mayWithdraw := isServing && b.Failing[instance.ID].IsZero()
+		isWithdrawn := !isHealthy && mayWithdraw && p.Kubernetes.Nodes.ByInstance[instance.ID].IsCordonedByOthers()
 
 		group := groups[ref]
 		switch {

@@ -22,6 +22,8 @@ type Check struct {
 	IsLate bool `json:"late,omitempty"`
 	// IsDamaged is set from when its time is up until it passes.
 	IsDamaged bool `json:"damaged,omitempty"`
+	// IsRemoved is set while the rules do not have it. Say one commit removes a failing check, and the next restores it.
+	IsRemoved bool `json:"removed,omitempty"`
 }
 
 func (p *pass) judgeChecks() {
@@ -36,7 +38,7 @@ func (p *pass) judgeChecks() {
 			delete(p.record.Checks, name)
 			continue
 		}
-		if check.FailingSince.IsZero() {
+		if check.FailingSince.IsZero() || check.IsRemoved {
 			continue
 		}
 
@@ -73,7 +75,7 @@ func (p *pass) readChecks() {
 			if check.FailingSince.IsZero() {
 				check = Check{FailingSince: p.At, Commit: p.findCause(), IsLate: !p.record.IsOpen(p.At)}
 			}
-			check.Source, check.Message = result.Source, result.Message
+			check.Source, check.Message, check.IsRemoved = result.Source, result.Message, false
 			checks[result.Name] = check
 		case result.State == actual.CheckUnknown && !p.isIgnored(id):
 			why := "check " + result.Name + ": " + result.Message
@@ -84,7 +86,12 @@ func (p *pass) readChecks() {
 
 	// An unknown result may stand for all checks, as when their file is invalid. Only a complete list shows that one was removed.
 	for name, check := range p.record.Checks {
-		if _, isRead := checks[name]; !isRead && p.result.Unknown.IsSet() {
+		switch _, isRead := checks[name]; {
+		case isRead:
+		case p.result.Unknown.IsSet():
+			checks[name] = check
+		case p.isOpen:
+			check.IsRemoved = true
 			checks[name] = check
 		}
 	}

@@ -17,6 +17,9 @@ const (
 	outageLimit = 30 * time.Second
 )
 
+// flapInterval is how long a recovery must last. Say a pod is ready for 20 seconds of every 100. None of its failures would be long enough.
+const flapInterval = 2 * time.Minute
+
 // unitsPerIsolatedFailure is the number of pods or targets among which one may fail after it has worked, and one may be moving when a
 // change succeeds.
 const unitsPerIsolatedFailure = 20
@@ -38,6 +41,9 @@ type Subject struct {
 	HasRelapsed bool `json:"relapsed,omitempty"`
 	// RelapsedAt is set once that has lasted or a pod crashes, and until it gains something back. Replacing what fails does not end it.
 	RelapsedAt time.Time `json:"relapsedAt,omitzero"`
+	// RecoveredAt is when such a failure last ended, and FlappingSince its RelapsedAt. One that soon follows continues it.
+	RecoveredAt   time.Time `json:"recoveredAt,omitzero"`
+	FlappingSince time.Time `json:"flappingSince,omitzero"`
 	// IsDamaged is set from when its time is up until it has recovered.
 	IsDamaged bool `json:"damaged,omitempty"`
 
@@ -112,7 +118,12 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 		now.failing = others
 	}
 	if missing <= 0 {
-		return Subject{Best: s.Best, Proven: later(s.Proven, now.newest), isFine: true}, verdict{}
+		if !s.RelapsedAt.IsZero() {
+			s.RecoveredAt, s.FlappingSince = p.At, s.RelapsedAt
+		}
+		fine := Subject{Best: s.Best, Proven: later(s.Proven, now.newest), isFine: true}
+		fine.RecoveredAt, fine.FlappingSince = s.RecoveredAt, s.FlappingSince
+		return fine, verdict{}
 	}
 	if s.ShortSince.IsZero() && !s.IsDamaged && !p.isAfterWrite {
 		return Subject{Best: now.working, Proven: now.newest, isFine: true}, verdict{}
@@ -157,6 +168,9 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	// Auto Scaling may replace each unhealthy target before its time is up, and on call may delete each failing pod.
 	if missing < s.Problem.Missing {
 		s.RelapsedAt = time.Time{}
+	}
+	if missing > starting && p.At.Sub(s.RecoveredAt) < flapInterval {
+		s.RelapsedAt = s.FlappingSince
 	}
 	if missing > starting && (s.HasRelapsed || starting < moving) && p.At.Sub(s.ShortSince) >= outageLimit {
 		s.RelapsedAt = cmp.Or(s.RelapsedAt, p.At)

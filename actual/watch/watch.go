@@ -165,7 +165,8 @@ func (p *pass) report(id string, s Subject, judged verdict, finding condition.Co
 
 	// In a large cluster, some pod is always starting.
 	p.dueAt(judged.due)
-	isBrief := finding.Is(condition.WorkloadNotRecovered) && p.At.Sub(s.ShortSince) < kube.StartupTime
+	isFlapping := s.hasFailed() && s.RelapsedAt.Before(s.ShortSince)
+	isBrief := finding.Is(condition.WorkloadNotRecovered) && p.At.Sub(s.ShortSince) < kube.StartupTime && !isFlapping
 	if !isBrief {
 		p.result.Pending = append(p.result.Pending, finding)
 	}

@@ -407,6 +407,13 @@ func TestLoadBalancersOfNodes(t *testing.T) {
 			w.terminate("a", "b")
 			w.want(3*time.Hour, condition.TargetsMissing)
 		},
+		"a cordon of all nodes excuses no outage": func(w *world) {
+			w.write()
+			w.Kubernetes.Nodes.ByInstance["a"] = kube.Node{Name: "a", Instance: "a", Ready: true, PriorCordon: kube.Unschedulable}
+			w.Kubernetes.Nodes.ByInstance["b"] = kube.Node{Name: "b", Instance: "b", Ready: true, PriorCordon: kube.Unschedulable}
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+		},
 		"a node that is cordoned first is not missed": func(w *world) {
 			w.write()
 			w.Kubernetes.Nodes.ByInstance["a"] = kube.Node{Name: "a", Instance: "a", Ready: true, PriorCordon: kube.Unschedulable}
@@ -574,7 +581,14 @@ func TestLoadBalancersOfPods(t *testing.T) {
 			w.target(actual.TargetUnhealthy, "a", "b")
 			w.want(20*time.Minute, "")
 		},
-		"unless that is only a restart": func(w *world) {
+		"unless it did not reach the moved pods before": func(w *world) {
+			w.replace("a", "c")
+			w.target(actual.TargetUnhealthy, "c")
+			w.observe(time.Minute)
+			w.Kubernetes.Pods[1].Revision = "2"
+			w.want(14*time.Minute, condition.TargetsMissing)
+		},
+		"or that is only a restart": func(w *world) {
 			w.write()
 			w.succeed(2 * time.Minute)
 			for i := range w.Kubernetes.Pods {
@@ -801,6 +815,47 @@ func TestWorkloads(t *testing.T) {
 			w.setPods("d", false)
 			w.want(6*time.Minute, condition.WorkloadNotRecovered)
 		},
+		"a pod that is ready only now and then is found": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			for range 8 {
+				w.setPods("c", false)
+				w.observe(90 * time.Second)
+				w.setPods("c", true)
+				w.observe(30 * time.Second)
+			}
+			w.setPods("c", false)
+			w.want(0, condition.WorkloadNotRecovered)
+		},
+		"scaling to zero and back mends nothing": func(w *world) {
+			w.replace("a", "c")
+			w.Kubernetes.Replicas[shop], w.Kubernetes.Pods = 0, nil
+			w.want(6*time.Minute, "")
+			w.Kubernetes.Replicas[shop] = 2
+			w.addPod("b")
+			w.addPod("c")
+			w.setPods("c", false)
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"a pod that is added during the surge counts if an old node had room": func(w *world) {
+			w.write("a", "b")
+			w.Outdated = map[string]bool{"a": true, "b": true}
+			w.Kubernetes.Replicas[shop] = 3
+			w.addPod("b")
+			w.observe(time.Minute)
+			w.replace("a", "c")
+			w.terminate("c")
+			w.addPod("")
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"the controller's count raises its best": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.Kubernetes.Namespaces, w.Kubernetes.Replicas[shop], w.Kubernetes.ReadyReplicas = []string{"kube-system"}, 4, map[string]int{shop: 4}
+			if w.observe(0); w.result.Best[shop] != 4 {
+				w.Errorf("its best is %d, want 4", w.result.Best[shop])
+			}
+		},
 		"a moved pod that keeps restarting is found, although it is ready": func(w *world) {
 			w.replace("a", "c")
 			w.Kubernetes.Pods[1].Restarting = true
@@ -1015,7 +1070,7 @@ func TestChecks(t *testing.T) {
 			set(w, actual.CheckPassing)
 			w.want(0, "")
 		},
-		"a new name does not end the failure, but a deletion does": func(w *world) {
+		"a new name does not end the failure, and a deletion only until it is restored": func(w *world) {
 			w.write()
 			w.succeed(time.Minute)
 			set(w, actual.CheckFailing)
@@ -1023,7 +1078,9 @@ func TestChecks(t *testing.T) {
 			w.Checks[0].Name = "server-errors"
 			w.want(time.Minute, condition.Degraded)
 			w.Checks = []actual.CheckResult{{Name: "latency", Source: "p99", State: actual.CheckFailing}}
-			w.want(0, "")
+			w.want(time.Minute, "")
+			set(w, actual.CheckFailing)
+			w.want(0, condition.Degraded)
 		},
 		"after the hour it fails no commit": func(w *world) {
 			w.write()

@@ -207,7 +207,7 @@ func (p *pass) judgeWorkloads() {
 		case p.Kubernetes.HasPodsOf(id):
 			w, judged = p.judgeWorkload(id, w, hasSurge)
 		case p.Kubernetes.IsAtLeast(id, w.Best) && w.ShortSince.IsZero():
-			w.Best, w.isFine = min(w.Best, p.Kubernetes.Replicas[id]), true
+			w.Best, w.isFine = w.findBest(p.Kubernetes.ReadyReplicas[id], p.Kubernetes.Replicas[id]), true
 		case w.IsEvicted && p.Kubernetes.Nodes.HasAccess:
 			p.awaitReading(id, "the pods of "+id, false)
 		}
@@ -238,7 +238,8 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 
 	ready, placed := 0, 0
 	for _, pod := range p.pods.byWorkload[id] {
-		if pod.Node != "" && isPresent(pod) {
+		// During a surge, only the old nodes show what fits without it.
+		if pod.Node != "" && isPresent(pod) && (!hasSurge || p.Outdated[p.pods.nodes[pod.Node].Instance]) {
 			placed++
 		}
 		if !pod.Ready {
@@ -254,12 +255,11 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 		}
 	}
 
-	w.Best = max(w.Best, ready)
-	if !hasSurge {
-		w.Room = max(w.Room, placed)
-	}
+	w.Room = max(w.Room, placed)
 	if wanted, isExact := p.pods.countWanted(id); isExact {
-		w.Best = min(w.Best, wanted)
+		w.Best = w.findBest(ready, wanted)
+	} else {
+		w.Best = max(w.Best, ready)
 	}
 
 	// Say a pod crashes on a node that the rollout has yet to reach. Stopping would keep it there, and its successor is judged.
@@ -290,6 +290,15 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 	isLeaving := func(pod kube.Pod) bool { return pod.Terminating || !p.pods.nodes[pod.Node].Draining.IsZero() }
 	w.IsMoving = w.IsMoving && (!w.isFine || slices.ContainsFunc(p.pods.byWorkload[id], isLeaving))
 	return w, judged
+}
+
+// findBest returns the best of a workload that has and wants so many pods now. Scaling to zero and back is a way to restart it, and so
+// lowers nothing.
+func (w Workload) findBest(ready, wanted int) int {
+	if wanted == 0 {
+		return w.Best
+	}
+	return min(max(w.Best, ready), wanted)
 }
 
 // A podJudge says why a pod does not work for a subject, or returns zero. isOwners is set if the workload's owner answers for that.
