@@ -137,7 +137,7 @@ var watchPromises = []promise{
 		name:  "the watch's findings outlast its hour",
 		rule:  "watch-health",
 		needs: `(` + damagesLate + `|deny=0) 9\d`,
-		edits: []edit{runAfter(watchPass, "isBehindBalancer := map[string]bool{}", "clear(p.record.Balancers)\nclear(p.record.Workloads)")},
+		edits: []edit{runAfter(watchPass, "{ return b.isFine })", "clear(p.record.Balancers)\nclear(p.record.Workloads)")},
 	},
 	{
 		name:  "the watch outlasts a restart",
