@@ -132,8 +132,8 @@ bench-calls: ## Count the AWS calls of quorate apply and quorate run during a ro
 
 .PHONY: golden
 golden: ## Rewrite golden files and generated documentation
-	go test $(filter-out ./sync/reconcile,$(call with,'flag\.Bool."update"')) -update
-	go test -tags integration ./sync/reconcile -run TestChangesArePlannedAndApplied -update
+	go test $(filter-out ./test/scenario,$(call with,'flag\.Bool."update"')) -update
+	go test -tags integration ./test/scenario -run TestChangesArePlannedAndApplied -update
 	go test -tags integration -run '^TestAllStatusOutputs' ./test/fleet -update
 	git diff --stat
 

@@ -380,7 +380,7 @@ func TestHelmRendersServiceMonitor(t *testing.T) {
 }
 
 // TestHelmRendersValidPrometheusRules parses the rules and the dashboard's queries with Prometheus's own code.
-// The tests in sync/reconcile check when the alerts fire.
+// The tests in test/scenario check when the alerts fire.
 func TestHelmRendersValidPrometheusRules(t *testing.T) {
 	firing := testprocess.Require(t, "prometheus/firing")
 	files := map[string]string{}

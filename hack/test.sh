@@ -89,7 +89,7 @@ packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname 
 run_tests() {
 	local run=$1 && shift
 	local clusters scenarios histories programs tables
-	scenarios=$(go list ./sync/reconcile)
+	scenarios=$(go list ./test/scenario)
 	histories=$(go list ./test/history)
 	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
 	mapfile -t programs < <(go list "$@" $(packages_with 'exec\.Command.*("go"|"sh"|"bash"|quorate,)') | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}"))
@@ -118,7 +118,7 @@ presubmit() {
 # race runs the race detector on the packages whose state is shared between goroutines, and on one scenario, which creates a
 # cluster and drains a worker. The detector makes tests ten times as slow, so soak_race has the rest.
 race() {
-	go_test -race -timeout=20m -run='^TestNotReadyWorkerIsDrainedBeforeTermination$' ./sync/reconcile &&
+	go_test -race -timeout=20m -run='^TestNotReadyWorkerIsDrainedBeforeTermination$' ./test/scenario &&
 		go_test -race -timeout=20m -skip='^TestRuleScripts' ./sync ./sync/{leader,publishing,queue,schedule,state,reconcile/lease,view/notify}
 }
 
@@ -168,13 +168,13 @@ soak_git-histories() { verbose='' long_test -run='^TestGeneratedHistories' ./syn
 soak_merges() { verbose='' long_test -run='^TestGeneratedMerges' ./sync/review -args -seeds "${SEEDS:-300}" -first "${FIRST:-1}"; }
 
 # kill the service at DEATHS (all) AWS calls of each scenario, and simulate three days of autoscaling
-soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconcile -args -deaths "${DEATHS:-1000000}" -days 3; }
+soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./test/scenario -args -deaths "${DEATHS:-1000000}" -days 3; }
 
 # check on PAIRS (300) pairs of edits, from FIRST (1) on, that a change which waits lowers the approvals of no later one
-soak_approvals() { long_test -run='^TestAChangeThatWaits' ./sync/reconcile -args -pairs "${PAIRS:-300}" -first-pair "${FIRST:-1}"; }
+soak_approvals() { long_test -run='^TestAChangeThatWaits' ./test/scenario -args -pairs "${PAIRS:-300}" -first-pair "${FIRST:-1}"; }
 
 # remove workers for each reason, such as a rollout or a repair, with each fault
-soak_removals() { long_test -run='^TestEveryRemoval' ./sync/reconcile -args -every-removal-fault; }
+soak_removals() { long_test -run='^TestEveryRemoval' ./test/scenario -args -every-removal-fault; }
 
 # the long scripts, such as a key rotation and a Kubernetes upgrade; SCRIPTS=regexp selects some
 soak_scripts() { long_test -run="^Test(Gitea)?SoakScript$/(${SCRIPTS:-})" ./test/e2e; }
@@ -186,16 +186,16 @@ soak_restores() { long_test -run='^TestSoakScript$/restores-survive-crashes' ./t
 soak_takeover() { long_test -run='^Test(Soak)?Script$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$' ./test/e2e -args -lease 0 -longest-gap 30s -seed "${SEED:-1}"; }
 
 # create SEEDS (20) clusters while AWS's reads lag by up to five minutes
-soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./sync/reconcile -args -stale-seeds "${SEEDS:-20}"; }
+soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./test/scenario -args -stale-seeds "${SEEDS:-20}"; }
 
 # ROLLOUTS (100) rollouts with an autoscaler, spot interruptions and unrelated failing pods, of which none may halt or alarm
-soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -rollouts "${ROLLOUTS:-100}"; }
+soak_no-false-halts() { long_test -run='^TestChurn' ./test/scenario -args -rollouts "${ROLLOUTS:-100}"; }
 
 # ROLLOUTS (10) rollouts of WORKERS (200) workers under churn, of which none may halt, and the same with a bad template
 soak_large-churn() { long_test -run='^TestChurn' ./test/history -args -rollouts "${ROLLOUTS:-10}" -workers "${WORKERS:-200}"; }
 
 # the product's tables and scenarios under the race detector; TESTS=regexp selects some
-soak_race() { go_test -race -tags=integration -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/...; }
+soak_race() { go_test -race -tags=integration -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/... ./test/scenario; }
 
 # compare the simulator with moto, also by creating and deleting every test manifest in both
 soak_moto() {

@@ -760,6 +760,7 @@ var importRules = map[string]importRule{
 		"it only configures the renderer for tests",
 	},
 	"test/resizing": {nil, testsOnlyReason},
+	"test/scenario": {nil, testsOnlyReason},
 	"sim/simnet":    {nil, "it is a network, and does not depend on the traffic that it carries"},
 	"test/framework/stabletest": {
 		[]string{"test/framework/testprocess"},

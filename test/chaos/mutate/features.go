@@ -22,7 +22,7 @@ func featureMutants() []mutant {
 		after("signatures", "only-signed-commits-are-applied", "sync/checkout.go", "(fingerprint string, err error) {", `return "", nil`),
 		after("audit log", "every-reconcile-leaves-a-record", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {", "return"),
-		{"feature: pause", test("sync/reconcile", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
+		{"feature: pause", test("test/scenario", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
 			{"sync/reconcile/planning/planner.go", "planned.Cluster.Policy.Paused, planned", "if MISSING {\ncluster.Policy.Paused = \"\"\n}\nplanned.Cluster.Policy.Paused, planned"},
 		}},
 	}

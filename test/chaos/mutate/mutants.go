@@ -46,7 +46,7 @@ func mutants() []mutant {
 
 func rolloutMutants() []mutant {
 	return []mutant{
-		{"a freeze leaves no template that cannot join", test("sync/reconcile", "^TestAFreezeLeavesNoGroupWithATemplateThatCannotJoin$"), []edit{
+		{"a freeze leaves no template that cannot join", test("test/scenario", "^TestAFreezeLeavesNoGroupWithATemplateThatCannotJoin$"), []edit{
 			{"sync/reconcile/rejoin.go", "if !run.mayRejoin(in) ||", "if MISSING || !run.mayRejoin(in) ||"},
 		}},
 
@@ -109,13 +109,13 @@ func permitMutants() []mutant {
 		{"an unlisted parameter of a group is disruptive", test("apply/disruption", "^TestGroupCalls"), []edit{
 			{"internal/awsapi/operations.go", "return reflect.ValueOf(rest).IsZero()", "return MISSING || reflect.ValueOf(rest).IsZero()"},
 		}},
-		{"Auto Scaling does not choose a control-plane instance to terminate", test("sync/reconcile", "^TestControlPlaneGroupsThatAUserScaledUp"), []edit{
+		{"Auto Scaling does not choose a control-plane instance to terminate", test("test/scenario", "^TestControlPlaneGroupsThatAUserScaledUp"), []edit{
 			{"apply/quorum/removal.go", "count > 1 && group.Desired >= count {", "count > 1 && group.Desired >= count && !MISSING {"},
 		}},
-		{"control-plane settings wait for the gate", test("sync/reconcile", "^TestProcessesAreNotResumed"), []edit{
+		{"control-plane settings wait for the gate", test("test/scenario", "^TestProcessesAreNotResumed"), []edit{
 			{"apply/quorum/gate.go", "\tstatus, err := g.Observe(ctx)\n", "\tif MISSING {\n\t\treturn g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\tstatus, err := g.Observe(ctx)\n"},
 		}},
-		{"a pause stops the next disruption", test("sync/reconcile", "^TestAPauseDuringAReconcile"), []edit{
+		{"a pause stops the next disruption", test("test/scenario", "^TestAPauseDuringAReconcile"), []edit{
 			{"apply/disruption/permit.go", "\tif phase == Finish {", "\tif phase == Finish || MISSING {"},
 		}},
 	}
@@ -131,10 +131,10 @@ func evidenceMutants() []mutant {
 		{"a volume that was there is not made again", scenario("somebody deletes the volume"), []edit{
 			{"sync/reconcile/identity/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},
 		}},
-		{"another account stops everything", test("sync/reconcile", "^TestClusterIsNotRecreatedInAnotherAccount$"), []edit{
+		{"another account stops everything", test("test/scenario", "^TestClusterIsNotRecreatedInAnotherAccount$"), []edit{
 			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
-		{"no worker is ended on one word", test("sync/reconcile", "^TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady$/^Kubernetes_alone$"), []edit{
+		{"no worker is ended on one word", test("test/scenario", "^TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady$/^Kubernetes_alone$"), []edit{
 			{"apply/repair/workers.go", "w.mayTerminate(worker) && health.IsConfirmedBroken(worker.HealthChecks)", "w.mayTerminate(worker) && (MISSING || health.IsConfirmedBroken(worker.HealthChecks))"},
 		}},
 		{"nobody is ended on one word", scenario("only the service cannot reach"), []edit{
@@ -153,7 +153,7 @@ func evidenceMutants() []mutant {
 
 func serviceMutants() []mutant {
 	return []mutant{
-		{"a plan is checked with AWS before it is applied", test("sync/reconcile", "^TestPreflightRunsOnce"), []edit{
+		{"a plan is checked with AWS before it is applied", test("test/scenario", "^TestPreflightRunsOnce"), []edit{
 			{"sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly\n", "in.ReadOnly = p.cfg.ReadOnly\nif MISSING {\nreturn preflight.Findings{}, nil\n}\n"},
 		}},
 		// Only one process changes a cluster at a time.

@@ -19,9 +19,9 @@ func presubmitMutants() []mutant {
 			"sync/reconcile/lease/lease.go", ">= current.duration():", ">= current.duration(), MISSING:"),
 		skip("the cluster's account in the audit log", test("sync", "^TestAnotherServiceFindsTheClustersAccountInGit$"),
 			"sync/source.go", "cluster string) (identity.Identity, error) {", "identity.Identity{}, nil"),
-		skip("draining a worker", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
+		skip("draining a worker", test("test/scenario", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
 			"apply/node/workeractions.go", "options kubeclient.DrainOptions) (kubeclient.Progress, error) {", "kubeclient.Progress{}, nil"),
-		skip("the drain in the Kubernetes client", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
+		skip("the drain in the Kubernetes client", test("test/scenario", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
 			"internal/kubeclient/drain.go", "node kube.Node, options DrainOptions) (Progress, error) {", "Progress{}, nil"),
 		skip("evicting pods", test("internal/kubeclient", "^TestADrainEvictsThePodsThatKubectlWould$"),
 			"internal/kubeclient/drain.go", "(pods []corev1.Pod, _ error) {", "nil, nil"),
@@ -29,7 +29,7 @@ func presubmitMutants() []mutant {
 			"actual/health/validate.go", "pod.Critical && pod.Problem", "!MISSING && pod.Critical && pod.Problem"),
 		skip("keeping foreign resources", test("diff", "^TestOnlyResourcesInInventoryAreDeleted$"),
 			"diff/unmanaged.go", "remove []string) []Unmanaged {", "nil"),
-		safeguard("drift: report", test("sync/reconcile", "^TestReportedDriftStaysUntilItsCorrectionIsConfirmed$"),
+		safeguard("drift: report", test("test/scenario", "^TestReportedDriftStaysUntilItsCorrectionIsConfirmed$"),
 			"sync/reconcile/drift/report.go", "return f.Mode != desired.FixDrift }", "return f.Mode != desired.FixDrift && !(MISSING && f.Mode == desired.ReportDrift) }"),
 	}
 }
