@@ -715,8 +715,8 @@ var importRules = map[string]importRule{
 	"test/fleet": {
 		[]string{
 			"desired", "desired/rendering", "internal/topology", "sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kubesim", "sync",
-			"sync/access", "sync/git/gitrepo", "sync/hosts/commitstatus", "sync/reconcile", "sync/schedule", "test/framework/kopstest",
-			"test/framework/rendertest", "test/framework/testprocess",
+			"sync/hosts/commitstatus", "sync/reconcile", "sync/schedule", "test/framework/kopstest",
+			"test/framework/rendertest", "test/framework/rig", "test/framework/testprocess",
 		},
 		"it generates many clusters, and runs the real service on them",
 	},
@@ -758,6 +758,10 @@ var importRules = map[string]importRule{
 	"test/framework/rendertest": {
 		[]string{"desired/rendering", "internal/kopsbin", "sim/kopsnode", "test/framework/testprocess"},
 		"it only configures the renderer for tests",
+	},
+	"test/framework/rig": {
+		[]string{"internal/awsapi", "sim/kopsnode", "sync", "sync/access", "sync/git/gitrepo"},
+		"it assembles the service, and leaves the clusters and their faults to each suite",
 	},
 	"test/resizing": {nil, testsOnlyReason},
 	"test/scenario": {nil, testsOnlyReason},
@@ -826,8 +830,8 @@ var libraryRules = []struct {
 	},
 	{
 		"github.com/go-git/",
-		[]string{"desired/layout", "sim/demo", "test/fleet", "sync/git/gitrepo"},
-		"only sync/git/gitrepo accesses Git; the demo and the fleet use it to simulate users who commit, and desired/layout only matches ignore patterns",
+		[]string{"desired/layout", "sim/demo", "test/framework/rig", "sync/git/gitrepo"},
+		"only sync/git/gitrepo accesses Git; the demo and the rig use it to simulate users who commit, and desired/layout only matches ignore patterns",
 	},
 	{
 		"github.com/google/go-github/",

@@ -5,7 +5,7 @@
 //
 // The real kops creates one cluster with its defaults: three control-plane nodes, three groups of one worker, a network
 // load balancer and no DNS. Every cluster of a fleet is created by replaying those calls under another name, so the service
-// finds clusters that kops created, and adopts them. The service is built by sync.New, and is allowed to change the clusters.
+// finds clusters that kops created, and adopts them. The service is that of quorate run, and is allowed to change the clusters.
 //
 // The following parts are simulated, so the measurements omit what the real ones would cost:
 //

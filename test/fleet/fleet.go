@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/rig"
 )
 
 // A Fleet is a set of healthy clusters in one simulated account, and a Git repository with their manifests.
@@ -32,7 +33,7 @@ type Fleet struct {
 	t        testing.TB
 	template *Template
 	api      client
-	git      *repository
+	git      *rig.Repository
 	clusters map[string]*cluster
 	servers  *servers
 }
@@ -89,16 +90,15 @@ func (template *Template) generateAt(t testing.TB, clusters int, endpoint string
 	f.Region.AddBucket(kopstest.Bucket)
 	const highQuota = 1e6
 	f.Region.SetQuotas(map[string]float64{"L-F678F1CE": highQuota, "L-69A177A2": highQuota, "L-CDE20ADC": highQuota, "L-1216C47A": highQuota}) // VPCs, load balancers, groups, vCPUs
-	manifests := map[string]string{}
+	f.git = rig.NewRepository(t, t.TempDir())
 	for i := range clusters {
 		name := fmt.Sprintf("c%04d.example.com", i+1)
 		f.Names, f.clusters[name] = append(f.Names, name), f.replayCreation(name, endpoint)
 		f.clusters[name].kubernetes = kubesim.New(kubesim.Config{Now: clock.Now})
-		manifests[name] = strings.ReplaceAll(template.Manifest, templateName, name)
+		f.git.Files[manifestPath(name)] = strings.ReplaceAll(template.Manifest, templateName, name)
 	}
-	f.git = newRepository(t)
-	f.git.commit(manifests)
-	f.Repository = f.git.dir
+	f.commit()
+	f.Repository = f.git.Dir
 
 	clock.Advance(time.Minute)
 	f.servers.awaitBoots(clusters * instancesPerCluster)
@@ -221,15 +221,20 @@ func (f *Fleet) SetUnreachable(cluster string, unreachable bool) {
 // Push replaces from with to in the manifests of the given clusters, in one commit. It returns the commit's hash.
 func (f *Fleet) Push(from, to string, clusters ...string) string {
 	f.t.Helper()
-	changed := map[string]string{}
 	for _, name := range clusters {
-		if !strings.Contains(f.git.manifests[name], from) {
+		if !strings.Contains(f.manifest(name), from) {
 			f.t.Fatalf("the manifests of %s do not contain %q", name, from)
 		}
-		changed[name] = strings.ReplaceAll(f.git.manifests[name], from, to)
+		f.git.Files[manifestPath(name)] = strings.ReplaceAll(f.manifest(name), from, to)
 	}
-	return f.git.commit(changed)
+	return f.commit()
 }
+
+func manifestPath(cluster string) string { return "clusters/" + cluster + ".yaml" }
+
+func (f *Fleet) manifest(cluster string) string { return f.git.Files[manifestPath(cluster)] }
+
+func (f *Fleet) commit() string { return f.git.Commit("Operator", "Update clusters\n", time.Now()) }
 
 // CountNodes counts the cluster's nodes by their instance type. Control-plane nodes start as t3.medium, and workers as t3.large.
 func (f *Fleet) CountNodes(cluster string) map[string]int {

@@ -67,7 +67,7 @@ func measurePages(f *Fleet, p *process, ui, size string, out *column) {
 		return body
 	}
 
-	commit := f.git.parents[0].String()
+	commit := f.git.Head
 	recordOf := map[string]string{}
 	for _, name := range f.Names {
 		var page struct {
@@ -117,8 +117,8 @@ func measureCommands(recorder *spanRecorder, p *process, ui, endpoint string, ou
 	testprocess.Kops(f.t)
 
 	dir := f.t.TempDir()
-	for name, manifest := range f.git.manifests {
-		check(f.t, os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(manifest), 0o600))
+	for _, name := range f.Names {
+		check(f.t, os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(f.manifest(name)), 0o600))
 	}
 	env := []string{
 		"HOME=" + f.t.TempDir(), "PATH=" + os.Getenv("PATH"), "KOPS_STATE_STORE=s3://" + kopstest.Bucket,

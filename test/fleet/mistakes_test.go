@@ -35,21 +35,22 @@ func (sh *statusHarness) expectNotifications(want ...string) {
 func TestMistakesInTheRepositoryAreNotified(t *testing.T) {
 	Simulate(t, 1, func(t *testing.T, f *Fleet) {
 		sh := startStatusHarness(t, f)
-		repo := f.git
+		manifest := f.manifest(sh.name)
 
-		invalid := strings.NewReplacer(sh.name, "new.example.com", "minSize: 1", "minSize: many").Replace(repo.manifests[sh.name])
-		repo.commit(map[string]string{"new.example.com": invalid})
+		invalid := strings.NewReplacer(sh.name, "new.example.com", "minSize: 1", "minSize: many").Replace(manifest)
+		f.git.Files[manifestPath("new.example.com")] = invalid
+		f.commit()
 		sh.expectNotifications("repository blocked ManifestInvalid")
-		delete(repo.blobs, "new.example.com.yaml")
-		repo.commit(nil)
+		delete(f.git.Files, manifestPath("new.example.com"))
+		f.commit()
 		sh.expectNotifications("repository recovered ManifestInvalid")
 
-		repo.folder = "kops"
-		repo.commit(nil)
+		f.git.Files = map[string]string{"kops/cluster.yaml": manifest}
+		f.commit()
 		sh.expectNotifications("repository blocked CommitUnreadable")
 		sh.awaitState("the folder is renamed", 0, health.Healthy, status.Blocked)
-		repo.folder = "clusters"
-		repo.commit(nil)
+		f.git.Files = map[string]string{manifestPath(sh.name): manifest}
+		f.commit()
 		sh.expectNotifications("repository recovered CommitUnreadable")
 		sh.awaitState("the folder is back", 0, health.Healthy, status.Synced)
 	})
@@ -67,8 +68,8 @@ func TestARemovedClusterIsMonitoredUntilItIsHandedBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			Simulate(t, 1, func(t *testing.T, f *Fleet) {
 				sh := startStatusHarness(t, f)
-				clear(f.git.blobs)
-				f.git.commit(nil)
+				f.git.Files = map[string]string{"clusters/.gitkeep": ""}
+				f.commit()
 				sh.expectNotifications(sh.name + " blocked ManifestGone")
 				sh.runFor(20 * time.Minute)
 				sh.SetFaults(sh.name, Faults{DNSCrashes: true})

@@ -116,7 +116,7 @@ func benchmarkPlan(b *testing.B, clusters int, out *column) {
 	env = appendEnvironment(appendEnvironment(env, awsEnvironment(server.URL)), kopsEnvironment(server.URL))
 	env = append(env, "QUORATE_PROXY=socks5://127.0.0.1:1") // a closed port; a plan would otherwise probe the real network
 	name, manifest := f.Names[0], filepath.Join(b.TempDir(), "cluster.yaml")
-	check(b, os.WriteFile(manifest, []byte(f.git.manifests[name]), 0o600))
+	check(b, os.WriteFile(manifest, []byte(f.manifest(name)), 0o600))
 
 	cold := recorder.run(env, 0, "", quorate, "plan", manifest)
 	var quorateRuns, kopsRuns []planRun
@@ -127,7 +127,7 @@ func benchmarkPlan(b *testing.B, clusters int, out *column) {
 	var changedRuns []planRun
 	for size := 2; size <= 4; size++ { // each size is new to the cache of kops's output
 		const workers = "machineType: t3.large\n  maxSize: "
-		edited := strings.Replace(f.git.manifests[name], workers+"1", workers+strconv.Itoa(size), 1)
+		edited := strings.Replace(f.manifest(name), workers+"1", workers+strconv.Itoa(size), 1)
 		check(b, os.WriteFile(manifest, []byte(edited), 0o600))
 		changedRuns = append(changedRuns, recorder.run(env, 2, "", quorate, "plan", manifest))
 	}

@@ -109,7 +109,7 @@ func runServiceProcess(encoded string) error {
 		defer writing.Unlock()
 		out.Encode(m)
 	}
-	cfg := newServiceConfig(template, s.Repository, s.StateDir, func(e Event) { send(message{Event: &e}) })
+	cfg := newServiceConfig(template, s.Repository, s.StateDir, nil, func(e Event) { send(message{Event: &e}) })
 	s.apply(&cfg)
 	cfg.Listeners.OnListen = func(url string) { send(message{Event: &Event{Type: listening, Text: url}}) }
 	service, err := sync.New(cfg)

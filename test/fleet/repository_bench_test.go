@@ -94,7 +94,7 @@ func startOnRepository(t testing.TB, size repositorySize) *repositoryService {
 	region.Config.Handler = http.HandlerFunc(f.serveRegion)
 	region.Start()
 
-	s := &repositoryService{t: t, manifest: f.git.manifests[f.Names[0]], lastPull: size.pullRefs}
+	s := &repositoryService{t: t, manifest: f.manifest(f.Names[0]), lastPull: size.pullRefs}
 	s.repo = generateMonorepo(t, size, s.manifest)
 	s.host = startGitHost(s.repo)
 	s.out.add("commits", "%d", size.commits)

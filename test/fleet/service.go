@@ -2,13 +2,9 @@ package fleet
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	gosync "sync"
@@ -19,12 +15,11 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/test/framework/rendertest"
+	"github.com/quorate/quorate/test/framework/rig"
 )
 
 // An EventType says which listener of the service an [Event] comes from.
@@ -160,12 +155,10 @@ func matchConverged(clusters []string) func(Event) bool {
 
 // A Service runs in the test's process.
 type Service struct {
-	*sync.Service
+	*rig.Service
 	*Events
 	// StateDir is the service's local state directory.
 	StateDir string
-	// Stop stops the service and waits for it to exit. It is also called when the test ends.
-	Stop func()
 }
 
 // Start runs the service with the default schedule on a fleet from [Simulate]. configure may be nil. If configure replaces a
@@ -175,8 +168,8 @@ type Service struct {
 func (f *Fleet) Start(configure func(*sync.Config)) *Service {
 	f.t.Helper()
 	s := &Service{Events: newEvents(f.t), StateDir: f.t.TempDir()}
-	cfg := newServiceConfig(f.template, f.Repository, s.StateDir, s.add)
-	cfg.Access.Environment.HTTP, cfg.Access.Environment.Dial = &http.Client{Transport: directTransport{f.Region}}, f.servers.dial
+	cfg := newServiceConfig(f.template, f.Repository, s.StateDir, rig.Direct(f.Region), s.add)
+	cfg.Access.Environment.Dial = f.servers.dial
 	for _, c := range f.clusters {
 		c.hidesEtcdPods.Store(true)
 		c.updateKubernetesFaults()
@@ -184,54 +177,40 @@ func (f *Fleet) Start(configure func(*sync.Config)) *Service {
 	if configure != nil {
 		configure(&cfg)
 	}
-	var err error
-	s.Service, err = sync.New(cfg)
-	check(f.t, err)
-	ctx, cancel := context.WithCancel(context.WithoutCancel(f.t.Context()))
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		if err := s.Run(ctx); err != nil {
-			f.t.Errorf("run the service: %v", err)
-		}
-	}()
-	s.Stop = func() {
-		cancel()
-		<-stopped
-	}
-	f.t.Cleanup(s.Stop)
+	s.Service = rig.Start(context.WithoutCancel(f.t.Context()), f.t, cfg)
 	return s
 }
 
 // fetchEmptyChannel returns a channel that recommends nothing, so that no cluster of a fleet is due.
 func fetchEmptyChannel(context.Context, string) (string, error) { return "spec: {}", nil }
 
-// newServiceConfig returns the configuration of quorate run --keys-from-state. The caller sets how to connect to AWS and the
-// clusters.
-func newServiceConfig(template *Template, repository, stateDir string, emit func(Event)) sync.Config {
+// newServiceConfig returns the configuration of quorate run --keys-from-state. The caller sets how to connect to the clusters.
+func newServiceConfig(template *Template, repository, stateDir string, aws rig.Transport, emit func(Event)) sync.Config {
 	emitNow := func(e Event) {
 		e.At = time.Now()
 		emit(e)
 	}
-	renderer := renamingRenderer{rendering.New(rendertest.Config()), template.Endpoint, template.Balancer}
-	return sync.Config{
-		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: repository, Branch: "main"}},
-		Schedule:   schedule.Config{Rand: rand.New(rand.NewPCG(1, 1)).Float64},
-		StateDir:   stateDir,
-		// Fleet measurements exclude health probes. A test that needs the probes sets this to zero.
-		HealthInterval: 10_000 * time.Hour,
-		Access:         access.Config{UseKeys: true, Environment: access.Environment{Renderer: renderer, Channel: fetchEmptyChannel}},
-		Log:            slog.New(slog.NewTextHandler(logWriter(emitNow), &slog.HandlerOptions{Level: slog.LevelWarn})),
-		Listeners: sync.Listeners{
-			OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {
-				emitNow(describeResult(reason, c.Name, r))
-			},
-			OnStatus: func(s commitstatus.Status) {
-				emitNow(Event{Type: Posted, Cluster: clusterName.FindString(s.Context), Commit: s.Commit, Context: s.Context, Text: fmt.Sprint(s.State, ": ", s.Description)})
-			},
-			OnPoll: func(commit string, _ error) { emitNow(Event{Type: Polled, Commit: commit}) }, // the error is logged
+
+	reach := rig.NewAccess(aws)
+	reach.UseKeys = true
+	reach.Environment.MaxBackoff = 0 // the delays of retries are part of what a fleet measures
+	reach.Environment.Renderer = renamingRenderer{rendering.New(rendertest.Config()), template.Endpoint, template.Balancer}
+	reach.Environment.Channel = fetchEmptyChannel
+
+	cfg := rig.NewConfig(repository, stateDir, reach)
+	cfg.Schedule.Rand = rand.New(rand.NewPCG(1, 1)).Float64
+	cfg.HealthInterval = rig.Never // measurements exclude health probes; a test that needs them sets this to zero
+	cfg.Log = slog.New(slog.NewTextHandler(logWriter(emitNow), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	cfg.Listeners = sync.Listeners{
+		OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {
+			emitNow(describeResult(reason, c.Name, r))
 		},
+		OnStatus: func(s commitstatus.Status) {
+			emitNow(Event{Type: Posted, Cluster: clusterName.FindString(s.Context), Commit: s.Commit, Context: s.Context, Text: fmt.Sprint(s.State, ": ", s.Description)})
+		},
+		OnPoll: func(commit string, _ error) { emitNow(Event{Type: Polled, Commit: commit}) }, // the error is logged
 	}
+	return cfg
 }
 
 func describeResult(reason schedule.Reason, cluster string, r reconcile.Result) Event {
@@ -254,29 +233,4 @@ type logWriter func(Event)
 func (w logWriter) Write(line []byte) (int, error) {
 	w(Event{Type: Logged, Text: strings.TrimSpace(string(line))})
 	return len(line), nil
-}
-
-// directTransport calls a handler without a connection.
-type directTransport struct{ handler http.Handler }
-
-func (d directTransport) RoundTrip(request *http.Request) (response *http.Response, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			if abort, _ := p.(error); !errors.Is(abort, http.ErrAbortHandler) {
-				panic(p)
-			}
-			err = io.ErrUnexpectedEOF // the region has dropped the call
-		}
-	}()
-	if err := request.Context().Err(); err != nil {
-		return nil, err
-	}
-	received := request.Clone(request.Context())
-	if received.Body == nil {
-		received.Body = http.NoBody
-	}
-	defer received.Body.Close()
-	recorded := httptest.NewRecorder()
-	d.handler.ServeHTTP(recorded, received)
-	return recorded.Result(), nil
 }

@@ -71,7 +71,7 @@ func (p player) checkAuditLog() {
 
 // readTrail reads the audit log as quorate history --verify does.
 func (w *world) readTrail() audit.Trail {
-	archive, err := gitrepo.OpenArchive(w.repository.dir)
+	archive, err := gitrepo.OpenArchive(w.repository.Dir)
 	w.must(err)
 	notes, err := archive.Notes(audit.Ref)
 	w.must(err)

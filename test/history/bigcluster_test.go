@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/test/framework/rig"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
@@ -215,7 +216,7 @@ func (b *bigCluster) callAWS(request *http.Request) (*http.Response, error) {
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return serve(b.region, request).Result(), nil
+	return rig.Serve(b.region, request).Result(), nil
 }
 
 // api returns the cluster's API. It is always up, so that a request does not need the world's lock.
@@ -237,7 +238,7 @@ func (b *bigCluster) startQuorate() {
 	cfg.Schedule = schedule.Config{Rand: cfg.Schedule.Rand}
 	cfg.HealthInterval = 0
 	cfg.Access.RateLimit = 0.5
-	cfg.Access.Environment.HTTP = &http.Client{Transport: transport(b.callAWS)}
+	cfg.Access.Environment.HTTP = &http.Client{Transport: rig.Transport(b.callAWS)}
 	cfg.Access.Environment.Kubernetes = func(string) *kubeclient.Cluster { return &client }
 	cfg.Listeners.OnResult = func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
 		p.recordResult(reason, c, result)

@@ -109,7 +109,7 @@ func (w *world) readNewTrail() (trail audit.Trail) {
 	}
 	w.readNotes = commits
 
-	archive, err := gitrepo.OpenArchive(w.repository.dir)
+	archive, err := gitrepo.OpenArchive(w.repository.Dir)
 	w.must(err)
 	if notes, err := archive.Notes(audit.Ref); err == nil {
 		trail, err = audit.Load(notes)

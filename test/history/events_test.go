@@ -569,7 +569,7 @@ func disconnectGit(c *cluster, _ string) {
 // heal ends the lasting faults of the world.
 func heal(c *cluster, _ string) {
 	if !c.outages.gitDownAt.IsZero() {
-		c.must(os.Symlink(c.repository.dir, c.repository.remote))
+		c.must(os.Symlink(c.repository.Dir, c.repository.remote))
 	}
 	if c.faults.openPort != 0 {
 		closePort(c)

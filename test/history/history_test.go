@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/test/framework/rig"
 	"github.com/quorate/quorate/test/framework/testprocess"
 	"github.com/quorate/quorate/test/framework/testsize"
 )
@@ -38,13 +39,8 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	os.Setenv("AWS_ACCESS_KEY_ID", "test")
-	os.Setenv("AWS_SECRET_ACCESS_KEY", "test")
-	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	rig.SetEnvironment()
 	os.Setenv(access.LeaseTimeVariable, leaseTime.String())
-	os.Unsetenv("AWS_CA_BUNDLE") // the SDK cannot add it to another HTTP client
-	os.Unsetenv("AWS_ENDPOINT_URL")
-
 	m.Run()
 }
 

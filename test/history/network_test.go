@@ -2,7 +2,6 @@ package history
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -12,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/test/framework/rig"
 )
 
 // slowLatency is the time that EC2 and Auto Scaling take to answer while AWS is slow.
@@ -21,23 +22,6 @@ var (
 	errKilled      = errors.New("the process was killed")
 	errUnreachable = errors.New("no route to host")
 )
-
-// A transport carries requests without a socket, which would stop the simulated clock.
-type transport func(*http.Request) (*http.Response, error)
-
-func (t transport) RoundTrip(request *http.Request) (*http.Response, error) { return t(request) }
-
-// serve gives a handler the request as a server would.
-func serve(handler http.Handler, request *http.Request) *httptest.ResponseRecorder {
-	request.Host = cmp.Or(request.Host, request.URL.Host)
-	if request.Body == nil {
-		request.Body = http.NoBody
-	}
-
-	response := httptest.NewRecorder()
-	handler.ServeHTTP(response, request)
-	return response
-}
 
 // A call is a request to EC2, Auto Scaling or Elastic Load Balancing. It is zero for the other services.
 type call struct {
@@ -145,7 +129,7 @@ func (p *process) read(c call, request *http.Request) *http.Response {
 		defer w.refuseType()
 	}
 
-	response := serve(w.region, request)
+	response := rig.Serve(w.region, request)
 	w.objectRequests.add(request, response.Code)
 	if writesStateStore(request) {
 		p.recordWrite(request.Method+" "+request.URL.Path, response)
@@ -160,7 +144,7 @@ func (p *process) write(c call, request *http.Request) (*http.Response, error) {
 	}
 
 	w.reseed(c.parameters.Encode())
-	response := serve(w.region, request)
+	response := rig.Serve(w.region, request)
 	p.recordWrite(c.action, response)
 	w.observe(byQuorate)
 	if response.Code == http.StatusOK {

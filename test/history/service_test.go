@@ -13,19 +13,16 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kubeclient"
-	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/test/framework/rig"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
@@ -131,29 +128,24 @@ func (s *service) configure(p *process) sync.Config {
 		return kubernetes[cluster]
 	}
 
-	return sync.Config{
-		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: w.repository.remote}},
-		Schedule: schedule.Config{
-			Poll:         pollInterval,
-			WaitInterval: waitInterval,
-			FirstRetry:   waitInterval,
-			Rand:         func() float64 { return jitter },
-		},
-		StateDir:       p.disk,
-		StateStore:     "s3://" + stateBucket,
-		HealthInterval: healthInterval,
-		Access: access.Config{Environment: access.Environment{
-			HTTP:       &http.Client{Transport: transport(p.callAWS)},
-			MaxBackoff: awsapi.NoBackoff,
-			Etcd:       etcdClient{p},
-			Kubernetes: connect,
-			Channel:    kopsnode.FetchChannel,
-			Renderer:   s.renderer(),
-		}},
-		Receivers: []notify.Receiver{pager{p}},
-		Log:       slog.New(logReader{p}),
-		Listeners: sync.Listeners{OnPoll: p.recordLeadership, OnResult: p.recordResult},
+	reach := rig.NewAccess(p.callAWS)
+	reach.Environment.Etcd = etcdClient{p}
+	reach.Environment.Kubernetes = connect
+	reach.Environment.Renderer = s.renderer()
+
+	cfg := rig.NewConfig(w.repository.remote, p.disk, reach)
+	cfg.Schedule = schedule.Config{
+		Poll:         pollInterval,
+		WaitInterval: waitInterval,
+		FirstRetry:   waitInterval,
+		Rand:         func() float64 { return jitter },
 	}
+	cfg.StateStore = "s3://" + stateBucket
+	cfg.HealthInterval = healthInterval
+	cfg.Receivers = []notify.Receiver{pager{p}}
+	cfg.Log = slog.New(logReader{p})
+	cfg.Listeners = sync.Listeners{OnPoll: p.recordLeadership, OnResult: p.recordResult}
+	return cfg
 }
 
 func (s *service) renderer() bootfiles.Renderer {
@@ -164,19 +156,9 @@ func (s *service) renderer() bootfiles.Renderer {
 }
 
 func (p *process) run(cfg sync.Config) {
-	w := p.world
-	running, err := sync.New(cfg)
-	w.must(err)
-
-	ctx, cancel := context.WithCancel(w.t.Context())
-	done := make(chan error)
+	running := rig.Start(p.world.t.Context(), p.world.t, cfg)
 	p.api = running.WebHandler()
-	p.stop = func() {
-		cancel()
-		w.must(<-done)
-	}
-
-	go func() { done <- running.Run(ctx) }()
+	p.stop = running.Stop
 	synctest.Wait()
 }
 
@@ -214,7 +196,7 @@ func (s *service) readStatus() {
 	if !s.leader.isDead() {
 		request := httptest.NewRequest(http.MethodGet, "http://localhost/api/clusters", nil)
 		request.RemoteAddr = "127.0.0.1:1"
-		s.world.must(json.Unmarshal(serve(s.leader.api, request).Body.Bytes(), &page))
+		s.world.must(json.Unmarshal(rig.Serve(s.leader.api, request).Body.Bytes(), &page))
 	}
 
 	shown := map[string]status.Status{}

@@ -146,7 +146,7 @@ func (w *world) listCachedFiles() (items []storedItem) {
 
 // listNotes returns the refs of the notes. The content of each is its commit.
 func (w *world) listNotes() (items []storedItem) {
-	repo, err := git.PlainOpen(w.repository.dir)
+	repo, err := git.PlainOpen(w.repository.Dir)
 	w.must(err)
 	refs, err := repo.Notes()
 	w.must(err)

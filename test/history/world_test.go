@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/test/framework/rig"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
@@ -109,17 +109,7 @@ func newWorld(t *testing.T, kops *cachedKops, clusterNames []string) *world {
 	w.region.SetLaunchHook(w.decideLaunch)
 	w.refuseType()
 
-	direct := transport(func(request *http.Request) (*http.Response, error) { return serve(w.region, request).Result(), nil })
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region:     regionName,
-		Guard:      func(context.Context, string) error { return nil },
-		External:   true,
-		HTTP:       &http.Client{Transport: direct},
-		MaxBackoff: awsapi.NoBackoff,
-	})
-	w.must(err)
-	w.aws = clients
-
+	w.aws = rig.NewOperator(t, regionName, rig.Direct(w.region))
 	w.repository = newRepository(w)
 	w.service = &service{world: w, kops: kops}
 	w.checker = newChecker(w)

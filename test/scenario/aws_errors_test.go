@@ -202,7 +202,7 @@ func (c tracedCall) isTolerated() bool {
 	return false
 }
 
-// listCallers relies on [serviceProcess.RoundTrip], which serves a request in the goroutine that sends it.
+// listCallers relies on rig.Transport, which serves a request in the goroutine that sends it.
 func listCallers() (functions []string) {
 	callers := make([]uintptr, 256)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers)])
@@ -211,7 +211,7 @@ func listCallers() (functions []string) {
 		frame, more = frames.Next()
 
 		name, isOurs := strings.CutPrefix(frame.Function, "github.com/quorate/quorate/")
-		isPlumbing := strings.HasPrefix(name, "sim/") || strings.HasPrefix(name, "internal/awsapi.") || strings.HasSuffix(frame.File, "_test.go")
+		isPlumbing := strings.HasPrefix(name, "sim/") || strings.HasPrefix(name, "internal/awsapi.") || strings.HasPrefix(name, "test/")
 		if isOurs && !isPlumbing {
 			functions = append(functions, name[strings.LastIndex(name, "/")+1:])
 		}

@@ -3,11 +3,9 @@
 package scenario
 
 import (
-	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"os"
 	"os/exec"
@@ -27,6 +25,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/test/framework/giteatest"
+	"github.com/quorate/quorate/test/framework/rig"
 	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 
@@ -77,28 +76,22 @@ func (s *giteaScenario) startService() {
 	firstPoll := gosync.OnceFunc(func() { close(polled) })
 	accessConfig := s.process.accessConfig(&dependencies{Kops: s.process.kopsOrDefault(s), Etcd: s.sim})
 	accessConfig.Environment.Schema = sketchtest.Schema(s)
-	service, err := sync.New(sync.Config{
-		Repository: sync.RepositoryConfig{
-			Git:  gitrepo.Config{URL: s.repository, Auth: gitrepo.Auth{Token: s.robot.Token}},
-			Host: host.Config{Kind: host.Gitea, TokenFile: token}, WebhookSecretFile: secret,
-		},
-		Schedule: schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, WaitInterval: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond},
-		StateDir: filepath.Join(s.folder, "state"), WebhookAddress: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler),
-		Access:       accessConfig,
-		PullRequests: sync.PullRequestConfig{MaxAge: 15 * time.Minute, MaxClusters: 20},
-		Listeners:    sync.Listeners{OnListenWebhooks: func(url string) { hooks <- url }, OnPoll: func(string, error) { firstPoll() }},
-	})
-	s.must(err)
-	ctx, stop := context.WithCancel(s.Context())
-	var task gosync.WaitGroup
-	task.Go(func() {
-		defer firstPoll()
-		if err := service.Run(ctx); err != nil {
-			s.Error(err)
-		}
-	})
-	s.Cleanup(func() { stop(); task.Wait() })
-	<-polled
+
+	cfg := rig.NewConfig(s.repository, filepath.Join(s.folder, "state"), accessConfig)
+	cfg.Repository.Git.Auth = gitrepo.Auth{Token: s.robot.Token}
+	cfg.Repository.Host = host.Config{Kind: host.Gitea, TokenFile: token}
+	cfg.Repository.WebhookSecretFile = secret
+	cfg.WebhookAddress = "127.0.0.1:0"
+	cfg.Schedule = schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, WaitInterval: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond}
+	cfg.PullRequests = sync.PullRequestConfig{MaxAge: 15 * time.Minute, MaxClusters: 20}
+	cfg.Listeners = sync.Listeners{OnListenWebhooks: func(url string) { hooks <- url }, OnPoll: func(string, error) { firstPoll() }}
+	rig.Start(s.Context(), s, cfg)
+
+	select {
+	case <-polled:
+	case <-time.After(awaitTimeout):
+		s.Fatal("the service did not poll the repository")
+	}
 	s.registerWebhook(<-hooks)
 }
 
@@ -232,7 +225,7 @@ const (
 // workerMaxSize returns the maximum size of the worker group in AWS. If set is positive, it first changes the maximum to that.
 func (s *giteaScenario) workerMaxSize(set int32) int32 {
 	s.Helper()
-	clients := s.process.clients(s, "us-east-1", func(context.Context, string) error { return nil })
+	clients := newOperator(s, s.sim).Clients
 	if set > 0 {
 		_, err := clients.AutoScaling.UpdateAutoScalingGroup(s.Context(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: aws.String(giteaWorkerGroup), MaxSize: aws.Int32(set)})
 		s.must(err)

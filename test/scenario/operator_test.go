@@ -1,7 +1,6 @@
 package scenario
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/rig"
 )
 
 // An operator is a user who changes the AWS account directly, alongside the service.
@@ -27,7 +27,7 @@ func newOperator(t testing.TB, sim *sim) operator {
 
 func operatorIn(t testing.TB, sim *sim, region string) operator {
 	t.Helper()
-	return operator{(&serviceProcess{region: sim.region}).clients(t, region, func(context.Context, string) error { return nil }), t}
+	return operator{rig.NewOperator(t, region, rig.Direct(sim.region)), t}
 }
 
 func (o operator) must(err error) {

@@ -68,7 +68,7 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 // usePlainKops makes the process render with plainKops, for clusters in the example's state store.
 func (proc *serviceProcess) usePlainKops(t testing.TB, region string) {
 	t.Helper()
-	clients := proc.clients(t, region, nil)
+	clients := proc.clients(t, region)
 	proc.kops = bootfiles.TopologyBuilder{
 		Renderer: plainKops{sketchtest.New(t)},
 		Stores:   kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return clients, nil }),

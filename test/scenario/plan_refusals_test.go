@@ -475,7 +475,7 @@ func (k previewKops) Render(ctx context.Context, version string, r rendering.Req
 func newProcessWithAllFiles(t *testing.T, sim *sim) *serviceProcess {
 	t.Helper()
 	proc := &serviceProcess{region: sim.region}
-	clients := proc.clients(t, "us-east-1", nil)
+	clients := proc.clients(t, "us-east-1")
 	proc.kops = bootfiles.TopologyBuilder{
 		Renderer: previewKops{sketchtest.New(t)},
 		Stores:   kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return clients, nil }),

@@ -27,27 +27,18 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
-	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/test/framework/rig"
 	"github.com/quorate/quorate/test/framework/sketchtest"
+	"github.com/quorate/quorate/test/framework/testprocess"
 )
 
 func TestMain(m *testing.M) {
-	for key, value := range map[string]string{
-		"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true",
-		access.LeaseTimeVariable: "24h", // no scenario tests leases, and renewals would be a fifth of all calls
-	} {
-		if err := os.Setenv(key, value); err != nil {
-			panic(err)
-		}
-	}
-	// The host's CA bundle is meant for real endpoints, and the SDK can only add it to HTTP clients that it created itself.
-	if err := os.Unsetenv("AWS_CA_BUNDLE"); err != nil {
-		panic(err)
-	}
+	rig.SetEnvironment()
+	os.Setenv(access.LeaseTimeVariable, "24h") // no scenario tests leases, and renewals would be a fifth of all calls
 	m.Run()
 }
 
@@ -103,29 +94,15 @@ type serviceProcess struct {
 
 var errKilled = errors.New("kill -9")
 
-// RoundTrip passes a request directly to the region, without a socket.
-func (proc *serviceProcess) RoundTrip(request *http.Request) (response *http.Response, err error) {
+// callAWS serves a request of the process.
+func (proc *serviceProcess) callAWS(request *http.Request) (*http.Response, error) {
 	if proc.killed.Load() {
 		return nil, errKilled
 	}
 	if proc.latency > 0 {
 		<-time.After(proc.latency)
 	}
-	defer func() {
-		if p := recover(); p != nil {
-			if abort, ok := p.(error); !ok || !errors.Is(abort, http.ErrAbortHandler) {
-				panic(p)
-			}
-			err = io.ErrUnexpectedEOF
-		}
-	}()
 	recorder := httptest.NewRecorder()
-	if request.Host == "" {
-		request.Host = request.URL.Host // S3 reads a bucket name without dots from the host
-	}
-	if request.Body == nil {
-		request.Body = http.NoBody // as an HTTP server would
-	}
 	if proc.beforeRequest != nil {
 		body, err := io.ReadAll(request.Body)
 		if err != nil {
@@ -156,10 +133,11 @@ func (proc *serviceProcess) RoundTrip(request *http.Request) (response *http.Res
 	return recorder.Result(), nil
 }
 
-func (proc *serviceProcess) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.Clients {
+// clients returns clients that only read, and whose calls count as those of the process.
+func (proc *serviceProcess) clients(t testing.TB, region string) awsapi.Clients {
 	t.Helper()
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: proc}, MaxBackoff: awsapi.NoBackoff, OnResponse: proc.calls.add,
+		Region: region, External: true, HTTP: &http.Client{Transport: rig.Transport(proc.callAWS)}, MaxBackoff: awsapi.NoBackoff, OnResponse: proc.calls.add,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -243,10 +221,13 @@ func (w *dependencies) FinishRestore(context.Context, etcdstatus.Cluster, keysam
 
 // accessConfig returns a configuration that uses the process's region and the given dependencies.
 func (proc *serviceProcess) accessConfig(w *dependencies) access.Config {
-	return access.Config{OnResponse: proc.calls.add, Environment: access.Environment{
-		HTTP: &http.Client{Transport: proc}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: proc.fetchChannel,
-		Kubernetes: func(string) *kubeclient.Cluster { return w.nodes },
-	}}
+	cfg := rig.NewAccess(proc.callAWS)
+	cfg.OnResponse = proc.calls.add
+	cfg.Environment.Kops = w
+	cfg.Environment.Etcd = w
+	cfg.Environment.Channel = proc.fetchChannel
+	cfg.Environment.Kubernetes = func(string) *kubeclient.Cluster { return w.nodes }
+	return cfg
 }
 
 func (proc *serviceProcess) fetchChannel(context.Context, string) (string, error) {
@@ -302,10 +283,10 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 		next.manifest = withCloudOnly(next.manifest)
 	}
 	if proc.repository == nil {
-		proc.repository = newRepository(t)
+		proc.repository = &repository{Repository: rig.NewRepository(t, testprocess.MemoryDir(t))}
 		proc.forgetEarlierRepository(t, next.manifest)
 	}
-	proc.repository.commit(t, next)
+	proc.repository.commit(next)
 	proc.backUpEtcd(t, next.manifest)
 	proc.pauseReads.Store(0)
 	proc.reconciling.Store(true)
@@ -313,7 +294,7 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 	if proc.service == nil {
 		proc.start(t)
 	} else {
-		proc.service.beginReconcile(t, proc.repository.head)
+		proc.service.beginReconcile(t, proc.repository.Head)
 	}
 	return proc.service.awaitResult(t)
 }
@@ -372,10 +353,10 @@ func (proc *serviceProcess) start(t testing.TB) {
 	proc.bookkeeping = awssim.New(awssim.Config{Region: clusterOf(t, proc.repository.latest.manifest).Region})
 	t.Cleanup(proc.bookkeeping.Close)
 	proc.bookkeeping.AddBucket(stateBucket)
-	proc.service = startService(t, proc.repository, sync.Config{
-		PlanOnly: proc.planOnly,
-		Access:   proc.accessConfig(&proc.deps),
-	})
+
+	cfg := rig.NewConfig(proc.repository.Dir, testprocess.MemoryDir(t), proc.accessConfig(&proc.deps))
+	cfg.PlanOnly = proc.planOnly
+	proc.service = startService(t, cfg)
 }
 
 // stop shuts the service down.

@@ -3,8 +3,6 @@ package scenario
 import (
 	"context"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	gosync "sync"
@@ -12,17 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-git/go-git/v5"
-	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/object"
-
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/test/framework/testprocess"
+	"github.com/quorate/quorate/test/framework/rig"
 )
 
 // A revision is the content of one commit.
@@ -44,69 +37,31 @@ const (
 `
 )
 
-// A repository is a local Git repository with the manifest of one cluster.
+// A repository has the manifest of one cluster.
 type repository struct {
-	dir      string
-	worktree *git.Worktree
-	latest   revision
-	head     string
-}
-
-func newRepository(t testing.TB) *repository {
-	t.Helper()
-	dir := testprocess.MemoryDir(t)
-	repo, err := git.PlainInitWithOptions(dir, &git.PlainInitOptions{InitOptions: git.InitOptions{DefaultBranch: plumbing.Main}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	worktree, err := repo.Worktree()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &repository{dir: dir, worktree: worktree}
+	*rig.Repository
+	latest revision
 }
 
 // commit makes the revision the head of the branch, unless it already is.
-func (r *repository) commit(t testing.TB, next revision) {
-	t.Helper()
+func (r *repository) commit(next revision) {
 	if next == r.latest {
 		return
 	}
-	r.stage(t, "clusters/cluster.yaml", next.manifest)
-	if next.frozen {
-		r.stage(t, rules.File, frozenRules)
-	} else {
-		r.stage(t, rules.File, openRules)
-	}
-	hash, err := r.worktree.Commit(next.message, &git.CommitOptions{
-		Author:            &object.Signature{Name: "ada", Email: "ada@example.com", When: time.Now()},
-		AllowEmptyCommits: true,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.latest = next
-	r.head = hash.String()
-}
 
-func (r *repository) stage(t testing.TB, name, content string) {
-	t.Helper()
-	path := filepath.Join(r.dir, name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
+	r.Files["clusters/cluster.yaml"] = next.manifest
+	r.Files[rules.File] = openRules
+	if next.frozen {
+		r.Files[rules.File] = frozenRules
 	}
-	if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := r.worktree.Add(name); err != nil {
-		t.Fatal(err)
-	}
+	r.Commit("ada", next.message, time.Now())
+	r.latest = next
 }
 
 // A steppedService is the service of quorate run, which a test lets run one reconcile at a time. The service starts no reconcile
 // of a cluster before the listener of the previous one has returned, so the listener blocks until the test wants the next.
 type steppedService struct {
-	service *sync.Service
+	service *rig.Service
 	// stop ends the service, and waits for it.
 	stop func()
 	// halts has what the service has logged about halts.
@@ -121,15 +76,11 @@ type steppedService struct {
 	polled chan struct{}
 }
 
-const (
-	// never is an interval that no test outlasts.
-	never = 365 * 24 * time.Hour
-	// stepTimeout is far longer than a poll or a reconcile may sleep.
-	stepTimeout = time.Hour
-)
+// stepTimeout is far longer than a poll or a reconcile may sleep.
+const stepTimeout = time.Hour
 
-// startService runs a service on the repository until the test ends. Its first reconcile begins at once.
-func startService(t testing.TB, repo *repository, cfg sync.Config) *steppedService {
+// startService runs a service until the test ends. Its first reconcile begins at once.
+func startService(t testing.TB, cfg sync.Config) *steppedService {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	s := &steppedService{
@@ -137,11 +88,9 @@ func startService(t testing.TB, repo *repository, cfg sync.Config) *steppedServi
 		resume:  make(chan struct{}),
 		polled:  make(chan struct{}, 1),
 	}
-	cfg.Repository.Git = gitrepo.Config{URL: repo.dir}
-	cfg.StateDir = testprocess.MemoryDir(t)
 	cfg.Log = slog.New(slog.NewTextHandler(&s.halts, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	cfg.Schedule.Poll = never  // each step polls
-	cfg.HealthInterval = never // a probe would use up a fault that is meant for the next reconcile
+	cfg.Schedule.Poll = rig.Never  // each step polls
+	cfg.HealthInterval = rig.Never // a probe would use up a fault that is meant for the next reconcile
 	cfg.Listeners.OnPoll = func(commit string, _ error) {
 		s.head.Store(commit)
 		select {
@@ -160,21 +109,11 @@ func startService(t testing.TB, repo *repository, cfg sync.Config) *steppedServi
 		case <-ctx.Done():
 		}
 	}
-	var err error
-	if s.service, err = sync.New(cfg); err != nil {
-		t.Fatal(err)
-	}
-	var running gosync.WaitGroup
-	running.Go(func() {
-		if err := s.service.Run(ctx); err != nil {
-			t.Errorf("run the service: %v", err)
-		}
-	})
+	s.service = rig.Start(ctx, t, cfg)
 	s.stop = func() {
 		cancel()
-		running.Wait()
+		s.service.Stop()
 	}
-	t.Cleanup(s.stop)
 	return s
 }
 
