@@ -21,7 +21,7 @@ type Repository struct {
 	Dir string
 	// Files has the contents of the next commit, by path.
 	Files map[string]string
-	// Head is the hash of the latest commit.
+	// Head is the hash of the latest commit, and the parent of the next. Set it to an earlier one for a force push.
 	Head string
 
 	t     testing.TB
