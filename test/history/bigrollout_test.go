@@ -26,6 +26,7 @@ var (
 )
 
 func TestMaxSurgeSetsThePaceOfDrains(t *testing.T) {
+	t.Parallel()
 	withBigCluster(t, shape{workers: 12, surge: 4}, func(t *testing.T, b *bigCluster) {
 		b.rollWithQuorate()
 
@@ -48,8 +49,10 @@ func TestMaxSurgeSetsThePaceOfDrains(t *testing.T) {
 }
 
 func TestAPodThatCrashesOnAnOldNodeStopsNoRollout(t *testing.T) {
+	t.Parallel()
 	for name, prefix := range map[string]string{"a pod of an application": "app-0-", "a node-critical pod": "cni-"} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withBigCluster(t, shape{workers: 8, groups: []string{"nodes", "web"}, surge: 2}, func(t *testing.T, b *bigCluster) {
 				b.startQuorate()
 				b.commitType(goodTypes[1])
@@ -76,6 +79,7 @@ func TestAPodThatCrashesOnAnOldNodeStopsNoRollout(t *testing.T) {
 }
 
 func TestASlowListOfPodsOnlySlowsARollout(t *testing.T) {
+	t.Parallel()
 	withBigCluster(t, shape{workers: 100, surge: 1}, func(_ *testing.T, b *bigCluster) {
 		b.startQuorate()
 		b.bandwidth.Store(280) // all pods then take 75 seconds
@@ -86,6 +90,7 @@ func TestASlowListOfPodsOnlySlowsARollout(t *testing.T) {
 }
 
 func TestAllWorkersGetATagAndALabelWithinTenMinutes(t *testing.T) {
+	t.Parallel()
 	withBigCluster(t, shape{workers: *churnWorkers, surge: 1}, measureRelabeling)
 }
 
@@ -94,6 +99,7 @@ func churnShape() shape {
 }
 
 func TestChurnHaltsNoRollout(t *testing.T) {
+	t.Parallel()
 	for seed := *firstSeed; seed < *firstSeed+*churnRollouts; seed++ {
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
 			t.Parallel()
@@ -126,6 +132,7 @@ func TestChurnHaltsNoRollout(t *testing.T) {
 }
 
 func TestChurnHidesNoBadTemplate(t *testing.T) {
+	t.Parallel()
 	size := churnShape()
 	for name, c := range map[string]struct {
 		// crashesAfter is the age at which a pod of the application crashes on a new node.

@@ -304,6 +304,7 @@ func encodedUserData(config string) string {
 }
 
 func TestCachedKopsAgreesWithKops(t *testing.T) {
+	t.Parallel()
 	s := newSpec()
 	s.Cluster = clusterSpec{Version: versions[1], KeyName: "other", VolumeGiB: 30}
 	s.Groups["db"] = groupSpec{Min: 2, Max: 3, Held: true, Rebalance: true}

@@ -157,6 +157,7 @@ var (
 
 // TestLosses loses each thing that Quorate stores, in each state, and compares the run with the same one without the loss.
 func TestLosses(t *testing.T) {
+	t.Parallel()
 	sample := testsize.Choose(shortSample, fullSample)
 	isSelected := func(s lossState, l loss) bool { return slices.Contains(sample, s.name+"/"+l.String()) }
 	if *lossNames != "" {

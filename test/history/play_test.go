@@ -346,10 +346,16 @@ func (w *world) unrest() string {
 type regionCache struct {
 	mu      sync.Mutex
 	kops    *cachedKops
-	regions map[string][]byte
+	regions map[string]*savedRegion
 }
 
-var builtRegions = regionCache{regions: map[string][]byte{}}
+// A savedRegion has its own lock, so that a history need not wait while the region of another is built.
+type savedRegion struct {
+	mu   sync.Mutex
+	data []byte
+}
+
+var builtRegions = regionCache{regions: map[string]*savedRegion{}}
 
 func (cache *regionCache) get(t *testing.T, h history) (*cachedKops, []byte) {
 	t.Helper()
@@ -364,15 +370,25 @@ func (cache *regionCache) get(t *testing.T, h history) (*cachedKops, []byte) {
 
 func (cache *regionCache) getSpec(t *testing.T, clusterNames []string, plain spec) (*cachedKops, []byte) {
 	t.Helper()
+	kops, saved := cache.find(t, fmt.Sprint(clusterNames, plain))
+
+	saved.mu.Lock()
+	defer saved.mu.Unlock()
+	if saved.data == nil {
+		synctest.Test(t, func(t *testing.T) { saved.data = buildRegion(t, kops, clusterNames, plain) })
+	}
+	return kops, saved.data
+}
+
+func (cache *regionCache) find(t *testing.T, key string) (*cachedKops, *savedRegion) {
+	t.Helper()
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	if cache.kops == nil {
 		cache.kops = newCachedKops(t)
 	}
-
-	key := fmt.Sprint(clusterNames, plain)
 	if cache.regions[key] == nil {
-		synctest.Test(t, func(t *testing.T) { cache.regions[key] = buildRegion(t, cache.kops, clusterNames, plain) })
+		cache.regions[key] = new(savedRegion)
 	}
 	return cache.kops, cache.regions[key]
 }

@@ -20,6 +20,7 @@ func (b *bigCluster) trackSurge() (largest *int) {
 }
 
 func TestASlowStartGrowsToAQuarterOfTheGroupOrHalfOfTheFreeQuota(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ freeInstances, want int }{
 		"with room":            {freeInstances: 1000, want: 4},
 		"with room for five":   {freeInstances: 5, want: 2},
@@ -46,6 +47,7 @@ func TestASlowStartGrowsToAQuarterOfTheGroupOrHalfOfTheFreeQuota(t *testing.T) {
 }
 
 func TestASlowStartGoesOnWithWhatAWSGives(t *testing.T) {
+	t.Parallel()
 	withBigCluster(t, shape{workers: 16}, func(t *testing.T, b *bigCluster) {
 		// The hook runs within the region, so it cannot ask that.
 		running := b.shape.workers
@@ -72,6 +74,7 @@ func TestASlowStartGoesOnWithWhatAWSGives(t *testing.T) {
 }
 
 func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheGroup(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		shape
 		// movesAfter is how many nodes are drained before the workload is deployed on those that are left.
