@@ -61,7 +61,7 @@ test: ## Run what CI runs: gofmt, the tables, a few scenarios, and one rollout t
 	@hack/test.sh presubmit
 
 .PHONY: test-all
-test-all: ## Also run the linters, all scenarios and scripts, fleets, kops, etcd, Gitea, Kubernetes, Helm, a browser and the race detector; STAGE=… selects some
+test-all: ## Also run the linters, the scenarios, histories and main scripts, fleets, kops, etcd, Gitea, Kubernetes, Helm, a browser and the race detector; STAGE=… selects some
 	@hack/test.sh all
 
 .PHONY: soak

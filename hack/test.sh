@@ -93,7 +93,8 @@ run_tests() {
 	histories=$(go list ./test/history)
 	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
 	mapfile -t programs < <(go list "$@" $(packages_with 'exec\.Command.*("go"|"sh"|"bash"|quorate,)') | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}"))
-	mapfile -t tables < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}" "${programs[@]}"))
+	# The tests of kops and of fleets run one by one. They begin first, or one core would idle at the end of the stage.
+	mapfile -t tables < <(go list "$@" ./test/kops ./test/fleet ./... | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}" "${programs[@]}"))
 
 	# Linking a package's tests takes up to five seconds, which is longer than most of them run. So make test lets go test skip those
 	# that have passed with the same code and files. It cannot see the files that a compiler, a shell or quorate reads for a test.
@@ -118,8 +119,8 @@ presubmit() {
 # race runs the race detector on the packages whose state is shared between goroutines, and on one scenario, which creates a
 # cluster and drains a worker. The detector makes tests ten times as slow, so soak_race has the rest.
 race() {
-	go_test -race -timeout=20m -run='^TestNotReadyWorkerIsDrainedBeforeTermination$' ./test/scenario &&
-		go_test -race -timeout=20m -skip='^TestRuleScripts' ./sync ./sync/{leader,publishing,queue,schedule,state,reconcile/lease,view/notify}
+	go_test -race -timeout=20m -skip='^Test(RuleScripts|ReportedDriftStays|NoGroupIsCreated)' \
+		./test/scenario ./sync ./sync/{leader,publishing,queue,schedule,state,reconcile/lease,view/notify}
 }
 
 all() {
@@ -140,6 +141,15 @@ all() {
 # Each soak_NAME is a part of make soak. The one-line comment above it is its help text.
 
 long_test() { go_test -tags=integration,soak -count=1 -timeout=12h "$@"; }
+
+# the packages that have tests or cases too long for make test-all, in full; TESTS=regexp selects some
+soak_extended() { verbose='' long_test -run="${TESTS:-.}" $(packages_with 'testsize\.(Extended|Soak)'); }
+
+# the scripts of the features that no promise or tutorial covers; SCRIPTS=regexp selects some
+soak_extended-scripts() {
+	verbose='' long_test -run="^Test(Extended|GiteaExtended|Placement|SelfHosted)Script$/(${SCRIPTS:-})" ./test/e2e
+	[ -n "${SCRIPTS:-}" ] || verbose='' long_test -run='^Test(BusyClusters|KopsVersions)$' ./test/e2e
+}
 
 # the chaos suite: SEEDS (200) seeds from FIRST (1); SEED=n replays one
 soak_chaos() { long_test -run='^Test(Chaos|Scenarios)$' ./test/chaos -args -seeds "${SEEDS:-200}" -first "${FIRST:-1}" -seed "${SEED:-0}"; }
@@ -183,7 +193,7 @@ soak_scripts() { long_test -run="^Test(Gitea)?SoakScript$/(${SCRIPTS:-})" ./test
 soak_restores() { long_test -run='^TestSoakScript$/restores-survive-crashes' ./test/e2e -args -restores "${RESTORES:-20}" -seed "${SEED:-1}"; }
 
 # kill leaders that have the real lease time, and fail if a standby needs over 30 s; run it on an idle computer
-soak_takeover() { long_test -run='^Test(Soak)?Script$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$' ./test/e2e -args -lease 0 -longest-gap 30s -seed "${SEED:-1}"; }
+soak_takeover() { long_test -run='^Test(Soak|Extended)Script$/^(a-leader-is-killed-ten-times|one-service-leads-and-others-stand-by)$' ./test/e2e -args -lease 0 -longest-gap 30s -seed "${SEED:-1}"; }
 
 # create SEEDS (20) clusters while AWS's reads lag by up to five minutes
 soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./test/scenario -args -stale-seeds "${SEEDS:-20}"; }

@@ -60,7 +60,7 @@ type merger struct {
 func TestGeneratedMergesAreHeldExactlyIfTheyLackApprovals(t *testing.T) {
 	count := *seeds
 	if count == 0 {
-		count = testsize.Choose(3, 12)
+		count = testsize.Choose(3, 6)
 	}
 
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {

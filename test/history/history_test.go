@@ -179,6 +179,7 @@ func TestASeedRepeatsItself(t *testing.T) {
 }
 
 func TestRegressions(t *testing.T) {
+	t.Parallel()
 	forEachLine(t, "testdata/regressions.txt", func(t *testing.T, h history) {
 		result := play(t, h, isAny)
 		if len(result.findings) > 0 {
@@ -187,7 +188,8 @@ func TestRegressions(t *testing.T) {
 	})
 }
 
-// forEachLine runs a subtest for each line "RULE: HISTORY" of a file. Lines that begin with # are comments.
+// forEachLine runs a subtest for each line "RULE: HISTORY" of a file. Lines that begin with # are comments. make test-all runs the
+// last line of each rule, and every third before it.
 func forEachLine(t *testing.T, file string, test func(t *testing.T, h history)) {
 	t.Helper()
 	if !testprocess.Integration {
@@ -198,6 +200,8 @@ func forEachLine(t *testing.T, file string, test func(t *testing.T, h history)) 
 		t.Fatal(err)
 	}
 
+	all := "\n" + string(text)
+	seen := map[string]int{}
 	for line := range strings.Lines(string(text)) {
 		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
 			continue
@@ -207,7 +211,13 @@ func forEachLine(t *testing.T, file string, test func(t *testing.T, h history)) 
 		if name != restRule.name && !slices.ContainsFunc(rules, func(r rule) bool { return r.name == name }) {
 			t.Fatalf("%s: there is no rule %q", file, name)
 		}
+
+		seen[name]++
+		following := strings.Count(all, "\n"+name+": ") - seen[name]
 		t.Run(name, func(t *testing.T) {
+			if following%3 != 0 {
+				testsize.Extended(t)
+			}
 			t.Parallel()
 			test(t, strings.Fields(words))
 		})

@@ -17,10 +17,12 @@ import (
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // kops 1.28 made network load balancers without security groups. Later versions replace those, with their target groups.
 func TestKopsRevisedLoadBalancerIsAdopted(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	hosts := startFakeInternet(t, w)
 	isOldKops := new(atomic.Bool)
@@ -50,6 +52,7 @@ func TestKopsRevisedLoadBalancerIsAdopted(t *testing.T) {
 }
 
 func TestKopsClusterKeepsARemovedSSHKeyUntilToldOtherwise(t *testing.T) {
+	testsize.Extended(t)
 	s := stage{kops: kopsbin.DefaultVersion, sshKey: publicKey}
 	w := s.start(t)
 	s.manifest = generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
@@ -67,6 +70,7 @@ func TestKopsClusterKeepsARemovedSSHKeyUntilToldOtherwise(t *testing.T) {
 }
 
 func TestKopsClusterSwitchesItsNetworkOnAConfirmation(t *testing.T) {
+	testsize.Extended(t)
 	s := stage{kops: kopsbin.DefaultVersion}
 	w := s.start(t)
 	s.manifest = generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)

@@ -7,9 +7,11 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 func TestKopsEtcdConfigChangeNeedsRollingUpdate(t *testing.T) {
+	testsize.Extended(t)
 	const etcdManifest = "manifests/etcd/main-control-plane-us-east-1a.yaml"
 	w := startWorld(t)
 	manifest := applyEdits(t, generateManifest(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{{"Cluster", "etcdClusters: {version: 3.5.21}"}})

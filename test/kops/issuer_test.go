@@ -17,9 +17,11 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 func TestIssuerIsPublicInBucketRegionUnlessOverridden(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	must(w.Clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{
 		Bucket: aws.String("irish"), CreateBucketConfiguration: &types.CreateBucketConfiguration{LocationConstraint: "eu-west-1"},

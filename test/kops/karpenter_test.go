@@ -15,9 +15,11 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 func TestKopsWritesSameKarpenterFilesThatQuorateDefers(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS+" --instance-manager=karpenter --discovery-store=s3://"+discoveryBucket+"/"+name)
 	w.CreateCluster(t, name, manifest)

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 const (
@@ -40,7 +41,7 @@ const (
 // externalKeyStores puts keys and secrets outside the cluster's folder.
 const externalKeyStores = "{keyStore: 's3://" + kopstest.Bucket + "/keys/made', secretStore: 's3://" + kopstest.Bucket + "/hidden/'}"
 
-var allClusters = flag.Bool("all-clusters", false, "create every typical cluster, and not only the first two")
+var allClusters = flag.Bool("all-clusters", false, "create every typical cluster, and not only a sample")
 
 // A typicalCluster is defined by the flags of kops create cluster, and by edits to the resulting manifest.
 type typicalCluster struct {
@@ -77,10 +78,13 @@ var clusters = []typicalCluster{
 
 // selectClusters returns a sample of the typical clusters, or all with -all-clusters. Each takes several runs of kops.
 func selectClusters() []typicalCluster {
-	if *allClusters {
+	switch {
+	case *allClusters:
 		return clusters
+	case testsize.Soak:
+		return clusters[:2]
 	}
-	return clusters[:2]
+	return clusters[:1]
 }
 
 // generateManifest returns the manifest that kops create cluster generates for flags. It sets everything that kops would
@@ -206,6 +210,7 @@ data: {text: !!binary aGk=, empty: }
 `
 
 func TestKopsClusterFromHandwrittenYAMLHasEmptyPlan(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	source := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS) + handwritten
 	w.CreateCluster(t, name, source)
@@ -216,6 +221,7 @@ func TestKopsClusterFromHandwrittenYAMLHasEmptyPlan(t *testing.T) {
 // A plan reads no secret. Even so, instances must get the digest of the API servers' encryption config, and Cilium must get its
 // keys.
 func TestKopsAndQuorateAgreeOnEncryptionSecrets(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	dir := t.TempDir()
 	write := func(name, text string) string {

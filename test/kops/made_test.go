@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // unknownEtcd reports the health of every etcd member as unknown, because the instances in these tests run no software.
@@ -194,6 +195,7 @@ func TestKopsFindsNoChangesInClusterCreatedByQuorate(t *testing.T) {
 
 // A reconcile can be interrupted after it writes a keyset and before it publishes the keyset's certificates.
 func TestKopsDeletesClusterAfterInterruptedCreation(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	reconcile := newReconcileFunc(t, w, generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS))
 	if reconcile() {

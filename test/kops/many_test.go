@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 var (
@@ -21,6 +22,7 @@ var (
 // kops and Quorate each create a cluster from the same manifest, in separate regions. Neither may find anything to change in
 // the other's cluster.
 func TestKopsAndQuorateAgreeOnGeneratedManifests(t *testing.T) {
+	testsize.Extended(t)
 	for i := range uint64(*manifests) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {

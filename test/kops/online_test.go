@@ -25,6 +25,7 @@ import (
 
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 const etcdManifest, coreDNS = "manifests/etcd/main-control-plane-us-east-1a.yaml", "addons/coredns.addons.k8s.io/k8s-1.12.yaml"
@@ -36,6 +37,7 @@ func withCoreDNS(t *testing.T, manifest, image string) string {
 }
 
 func TestKopsImageDigestsAreKeptAndNewImagesPinned(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	manifest := withCoreDNS(t, generateManifest(t, w, oneZone+" "+public+" --networking=calico "+noDNS), "coredns/coredns:1.12.0")
 	hosts := startFakeInternet(t, w)
@@ -59,6 +61,7 @@ func TestKopsImageDigestsAreKeptAndNewImagesPinned(t *testing.T) {
 }
 
 func TestKopsUnpinnedImagesStayUnpinnedAndNewOnesArePinned(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
 	hosts := startFakeInternet(t, w)
@@ -79,6 +82,7 @@ func TestKopsUnpinnedImagesStayUnpinnedAndNewOnesArePinned(t *testing.T) {
 }
 
 func TestKopsImageFallsBackToTagIfRegistryFailsOrIsNotAllowed(t *testing.T) {
+	testsize.Extended(t)
 	w := startWorld(t)
 	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
 	hosts := startFakeInternet(t, w)

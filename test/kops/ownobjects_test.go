@@ -11,9 +11,11 @@ import (
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 func TestRemovingTheLastOwnObjectAndAMappingRevokesTheirAccess(t *testing.T) {
+	testsize.Extended(t)
 	const (
 		binding = "---\napiVersion: rbac.authorization.k8s.io/v1\nkind: ClusterRoleBinding\nmetadata: {name: admin}\n"
 		mapping = "{arn: 'arn:aws:iam::123456789012:role/Developer', username: developer, groups: [developers]}"

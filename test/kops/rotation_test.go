@@ -26,9 +26,11 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/test/framework/kopstest"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 func TestKopsMatchesQuorateAfterEachKeyRotationStep(t *testing.T) {
+	testsize.Extended(t)
 	const config = "igconfig/control-plane/control-plane-us-east-1a/nodeupconfig.yaml"
 	w := startWorld(t)
 	put := func(key, text string) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // toleratedFailures are the calls whose failure need not show in the status, each with its reason. A key is a regular expression
@@ -47,6 +48,7 @@ const (
 // TestEveryFailedCallOfARolloutIsReportedWithItsActionAndResource rolls the control plane and the workers, until each place that
 // calls AWS has failed. The lease and the published status are in another region, and do not fail.
 func TestEveryFailedCallOfARolloutIsReportedWithItsActionAndResource(t *testing.T) {
+	testsize.Extended(t)
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

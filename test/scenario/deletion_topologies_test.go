@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // newBareSim creates a region whose instances run no software. That is enough to create and delete a cluster's resources.
@@ -140,6 +141,9 @@ func TestAfterItsEndAClusterLeavesOnlySnapshots(t *testing.T) {
 	t.Parallel()
 	for name, manifest := range topologies(t) {
 		t.Run(name, func(t *testing.T) {
+			if filepath.Ext(name) == ".txtar" { // a case of package desired
+				testsize.Extended(t)
+			}
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				region := clusterOf(t, manifest).Region

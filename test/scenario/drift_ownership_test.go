@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 var days = flag.Uint64("days", 1, "how many days TestADayOfAutoscalers… simulates")
@@ -188,6 +189,7 @@ func (d *simulatedDay) scheduleActivities() map[int][]string {
 }
 
 func TestADayOfAutoscalersSpotAndControllersRaisesNoAlarm(t *testing.T) {
+	testsize.Extended(t)
 	t.Parallel()
 	for seed := range *days {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

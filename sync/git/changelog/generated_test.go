@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	seedCount = flag.Int("seeds", 0, "the number of Git histories to generate; by default 4 with -short, and otherwise 30")
+	seedCount = flag.Int("seeds", 0, "the number of Git histories to generate; by default 4 with -short, and otherwise 10")
 	firstSeed = flag.Int("first", 1, "the first seed")
 )
 
@@ -252,7 +252,7 @@ func checkRange(t *testing.T, want *gitRange, got Range) {
 func TestGeneratedHistoriesNameTheRightAuthors(t *testing.T) {
 	count := *seedCount
 	if count == 0 {
-		count = testsize.Choose(4, 30)
+		count = testsize.Choose(4, 10)
 	}
 
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {

@@ -34,7 +34,7 @@ func test(pkg, name string) []string { return []string{pkg, "-test.run", name} }
 const scriptPackage = "test/e2e"
 
 // script selects an end-to-end script, which runs against the built programs.
-func script(name string) []string { return test(scriptPackage, "^TestScript$/^"+name+"$") }
+func script(name string) []string { return test(scriptPackage, "^Test(Extended)?Script$/^"+name+"$") }
 
 // gateTest selects the test of the quorum gate with real etcd members.
 var gateTest = []string{"test/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}

@@ -1,4 +1,5 @@
-// Package testsize keeps make test short. It runs go test with -short, and make test-all runs every test in full.
+// Package testsize keeps make test and make test-all short. The first runs go test with -short, and the second leaves the extended
+// tests to make soak.
 package testsize
 
 import "testing"
@@ -16,5 +17,13 @@ func Large(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("this test is large; make test-all runs it")
+	}
+}
+
+// Extended skips a test unless make soak runs it. Use it for a test that takes about a minute, if a shorter one covers its main path.
+func Extended(t testing.TB) {
+	t.Helper()
+	if !Soak {
+		t.Skip("this test is long; make soak ONLY=extended runs it")
 	}
 }
