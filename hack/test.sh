@@ -306,7 +306,7 @@ soak_fuzz() {
 
 list_soak_parts() {
 	echo "usage: make soak ONLY='PART…', or ONLY=all"
-	awk '/^soak_.*\(\)/ {name = $1; gsub(/^soak_|\(\)/, "", name); printf "  %-15s %s\n", name, comment} {comment = substr($0, 3)}' hack/test.sh
+	awk '/^soak_.*\(\)/ {name = $1; gsub(/^soak_|\(\)/, "", name); printf "  %-16s %s\n", name, comment} {comment = substr($0, 3)}' hack/test.sh
 }
 
 soak() {
