@@ -2,12 +2,9 @@ package render
 
 import (
 	"fmt"
-	"iter"
 	"strings"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/internal/topology"
 )
 
 // maxRepeats is how often a plan says the same about different resources before it says it once for all. One group that differs
@@ -65,68 +62,4 @@ func (p Plan) nameAlike(lines []Line, quote func(string) string) string {
 		names = append(names, quote(strings.TrimSuffix(line.Change.Ref.Name, "."+p.Cluster)))
 	}
 	return fmt.Sprintf("likewise %d more: %s", len(lines), strings.Join(names, ", "))
-}
-
-// listTerminations describes the end of a deleted cluster's instances, as in "terminate 334 instances (us-east-1a, worker)".
-func (p Plan) listTerminations() (lines []string) {
-	for _, alike := range groupAlike(p.Instances, describePlace) {
-		what := "instance " + alike[0].ID
-		if len(alike) > 1 {
-			what = printable.Count(len(alike), "instance")
-		}
-		lines = append(lines, "terminate "+what+" "+describePlace(alike[0]))
-	}
-	return lines
-}
-
-// describePlace returns "(ZONE, ROLE)".
-func describePlace(instance topology.Instance) string {
-	if instance.Role == "" {
-		return fmt.Sprintf("(%s)", instance.Zone)
-	}
-	return fmt.Sprintf("(%s, %s)", instance.Zone, instance.Role)
-}
-
-// writeWrapped writes text in lines that each begin with the prefix, and that a terminal or a code block shows whole.
-func writeWrapped(b *strings.Builder, prefix, text string) {
-	const width = 120
-
-	line := ""
-	for word := range strings.FieldsSeq(text) {
-		if line != "" && len(prefix)+len(line)+len(word) > width {
-			fmt.Fprintln(b, prefix+strings.TrimSpace(line))
-			line = ""
-		}
-		line += word + " "
-	}
-	fmt.Fprintln(b, prefix+strings.TrimSpace(line))
-}
-
-// orderedGroups collects values by key. Unlike a map, it remembers the order in which the keys first appeared, so that the output
-// follows the order of the plan. The zero value is empty.
-type orderedGroups[K comparable, V any] struct {
-	keys   []K
-	values map[K][]V
-}
-
-func (g *orderedGroups[K, V]) add(key K, value V) {
-	if g.values == nil {
-		g.values = map[K][]V{}
-	}
-
-	if _, known := g.values[key]; !known {
-		g.keys = append(g.keys, key)
-	}
-	g.values[key] = append(g.values[key], value)
-}
-
-// all yields each key with its values.
-func (g *orderedGroups[K, V]) all() iter.Seq2[K, []V] {
-	return func(yield func(K, []V) bool) {
-		for _, key := range g.keys {
-			if !yield(key, g.values[key]) {
-				return
-			}
-		}
-	}
 }
