@@ -181,20 +181,3 @@ func describeQuorum(report health.Report) string {
 	}
 	return fmt.Sprintf("%d/%d", worst.Healthy, worst.Voters)
 }
-
-// wrap returns the text after a prefix, in lines of at most maxWidth characters. It does not break a word.
-func wrap(prefix, text string) (lines string) {
-	line := prefix
-	for i, word := range strings.Fields(text) {
-		switch {
-		case i == 0:
-			line += word
-		case utf8.RuneCountInString(line+" "+word) <= maxWidth:
-			line += " " + word
-		default:
-			lines += line + "\n"
-			line = prefix + indent + word
-		}
-	}
-	return lines + line + "\n"
-}
