@@ -867,8 +867,8 @@ var libraryRules = []struct {
 		"k8s.io/",
 		[]string{
 			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "test/fleet",
-			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync/access", "sync/backups", "sync/queue",
-			"sync/reporting", "sync/review",
+			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync/access", "sync/backups", "sync/git/changelog",
+			"sync/git/gitrepo", "sync/hosts/host", "sync/outbox", "sync/queue", "sync/reporting", "sync/review",
 		},
 		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi and the packages in sync but access use only a cache, a loop or the work queue",
 	},

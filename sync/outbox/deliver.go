@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/client-go/util/workqueue"
+
 	"github.com/quorate/quorate/internal/watchdog"
 )
 
@@ -47,15 +49,15 @@ func (q *Queue[M]) isEmpty() bool {
 
 // run delivers and retries until ctx ends or the queue is closed.
 func (q *Queue[M]) run(ctx context.Context) {
-	backoff := q.policy.MinBackoff
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[string](q.policy.MinBackoff, q.policy.MaxBackoff)
 	for ctx.Err() == nil {
 		q.deliverInBackground(ctx)
 
 		// An empty queue is checked again too, for what a call of Send leaves behind.
-		delay := backoff
-		backoff = min(2*backoff, q.policy.MaxBackoff)
+		delay := backoff.When(q.policy.Name)
 		if q.isEmpty() {
-			delay, backoff = q.policy.MaxBackoff, q.policy.MinBackoff
+			backoff.Forget(q.policy.Name)
+			delay = q.policy.MaxBackoff
 		}
 
 		select {

@@ -113,6 +113,46 @@ func run(t *testing.T, box *outbox.Outbox) {
 	synctest.Wait()
 }
 
+func TestTheDelayDoublesToItsLimitAndBeginsAnewAfterADelivery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var want []time.Duration
+		for delay := time.Second; delay < time.Hour; delay *= 2 {
+			want = append(want, delay)
+		}
+		want = append(want, time.Hour, time.Hour)
+
+		box := outbox.New()
+		o := newOutput(t, box, outbox.Policy{})
+		run(t, box)
+
+		for _, message := range []string{"first", "second"} {
+			attempts := make(chan time.Time, len(want)+1)
+			o.setAttempt(func(context.Context) error {
+				attempts <- time.Now()
+				if len(attempts) < cap(attempts) {
+					return errDown
+				}
+				return nil
+			})
+			o.add("", message)
+			o.queue.Wake()
+			time.Sleep(5 * time.Hour)
+			synctest.Wait()
+			close(attempts)
+
+			var got []time.Duration
+			last := <-attempts
+			for at := range attempts {
+				got = append(got, at.Sub(last))
+				last = at
+			}
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Errorf("delays of the %s message (-want +got):\n%s", message, diff)
+			}
+		}
+	})
+}
+
 func TestAReceiverThatHangsDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		box := outbox.New()

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+
+	"k8s.io/utils/lru"
 
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -21,7 +24,8 @@ type Reader struct {
 	// Units returns the manifests of a commit, like [manifests.Reader.At].
 	Units func(commit string) (map[string]manifests.Unit, error)
 
-	cache unitCache
+	createCache   sync.Once
+	unitsByCommit *lru.Cache
 }
 
 // A Query asks for the commits of a cluster from Base to Head.

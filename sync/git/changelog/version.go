@@ -6,7 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
+
+	"k8s.io/utils/lru"
 
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/filetree"
@@ -95,34 +96,20 @@ func findUnit(units map[string]manifests.Unit, cluster, laterPath string) (strin
 	return "", false
 }
 
-// maxCachedCommits is the number of commits at which a [unitCache] is cleared.
+// maxCachedCommits is the number of commits whose units a [Reader] keeps.
 const maxCachedCommits = 32
 
-// A unitCache has the units of recent commits, because one push can change all clusters.
-type unitCache struct {
-	mu       sync.Mutex
-	byCommit map[string]map[string]manifests.Unit
-}
-
+// readUnits returns the units of a commit. It caches them, because one push can change all clusters.
 func (r *Reader) readUnits(commit string) (map[string]manifests.Unit, error) {
-	cache := &r.cache
-	cache.mu.Lock()
-	units, isCached := cache.byCommit[commit]
-	cache.mu.Unlock()
-	if isCached {
-		return units, nil
+	r.createCache.Do(func() { r.unitsByCommit = lru.New(maxCachedCommits) })
+	if cached, found := r.unitsByCommit.Get(commit); found {
+		return cached.(map[string]manifests.Unit), nil
 	}
 
 	units, err := r.Units(commit)
 	if err != nil {
 		return nil, err
 	}
-
-	cache.mu.Lock()
-	defer cache.mu.Unlock()
-	if cache.byCommit == nil || len(cache.byCommit) >= maxCachedCommits {
-		cache.byCommit = map[string]map[string]manifests.Unit{}
-	}
-	cache.byCommit[commit] = units
+	r.unitsByCommit.Add(commit, units)
 	return units, nil
 }

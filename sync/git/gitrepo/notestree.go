@@ -32,13 +32,13 @@ type Notes struct {
 // notesAt returns the notes at the commit base of a notes ref. They are empty if base is zero.
 func notesAt(store storer.EncodedObjectStorer, base plumbing.Hash) (*Notes, error) {
 	if base.IsZero() {
-		return &Notes{store: store, folders: folderCache{store: store}}, nil
+		return &Notes{store: store, folders: newFolderCache(store)}, nil
 	}
 	c, err := object.GetCommit(store, base)
 	if err != nil {
 		return nil, fmt.Errorf("%w: notes %s: %w", ErrCorrupt, base, err)
 	}
-	return &Notes{store: store, root: c.TreeHash, folders: folderCache{store: store}}, nil
+	return &Notes{store: store, root: c.TreeHash, folders: newFolderCache(store)}, nil
 }
 
 // Note returns the note of a commit, or "" if there is none.

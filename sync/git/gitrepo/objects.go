@@ -12,6 +12,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
+	"k8s.io/utils/lru"
 
 	"github.com/quorate/quorate/internal/filetree"
 )
@@ -54,37 +55,38 @@ func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.Tr
 
 // findTreeEntry returns the entry at a path below root, without following links. It returns ErrPathMissing if there is none.
 func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPath string) (object.TreeEntry, error) {
-	return (&folderCache{store: store}).findEntry(root, entryPath)
+	return newFolderCache(store).findEntry(root, entryPath)
 }
 
 // A folderCache decodes a folder only once while its files are read one by one. Otherwise that would take quadratic time.
 type folderCache struct {
 	store  storer.EncodedObjectStorer
-	byHash map[plumbing.Hash][]object.TreeEntry
+	byHash *lru.Cache
 }
 
 // maxCachedFolders bounds the memory of a [folderCache]. It is several times the depth of a path in the notes.
 const maxCachedFolders = 16
 
+func newFolderCache(store storer.EncodedObjectStorer) folderCache {
+	return folderCache{store: store, byHash: lru.New(maxCachedFolders)}
+}
+
 // read is like [readTree], but the caller must not modify the result.
-func (c *folderCache) read(tree plumbing.Hash) ([]object.TreeEntry, error) {
-	if entries, found := c.byHash[tree]; found {
-		return entries, nil
+func (c folderCache) read(tree plumbing.Hash) ([]object.TreeEntry, error) {
+	if cached, found := c.byHash.Get(tree); found {
+		return cached.([]object.TreeEntry), nil
 	}
+
 	entries, err := readTree(c.store, tree)
 	if err != nil {
 		return nil, err
 	}
-
-	if c.byHash == nil || len(c.byHash) >= maxCachedFolders {
-		c.byHash = map[plumbing.Hash][]object.TreeEntry{}
-	}
-	c.byHash[tree] = entries
+	c.byHash.Add(tree, entries)
 	return entries, nil
 }
 
 // findEntry is [findTreeEntry] on the cached folders.
-func (c *folderCache) findEntry(root plumbing.Hash, entryPath string) (object.TreeEntry, error) {
+func (c folderCache) findEntry(root plumbing.Hash, entryPath string) (object.TreeEntry, error) {
 	e := object.TreeEntry{Mode: filemode.Dir, Hash: root}
 	for name := range strings.SplitSeq(entryPath, "/") {
 		if e.Mode != filemode.Dir {

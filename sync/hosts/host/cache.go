@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/golang/groupcache/lru"
 	"github.com/sandrolain/httpcache"
+	"k8s.io/utils/lru"
 )
 
 const (
@@ -98,10 +98,12 @@ type responseCache struct {
 
 func newResponseCache(limit int) *responseCache {
 	c := &responseCache{limit: limit}
-	c.entries = &lru.Cache{OnEvicted: func(_ lru.Key, value any) {
+
+	// The number of entries is unlimited, because Set evicts by their size.
+	c.entries = lru.NewWithEvictionFunc(0, func(_ lru.Key, value any) {
 		response, _ := value.([]byte)
 		c.size -= cap(response)
-	}}
+	})
 	return c
 }
 
