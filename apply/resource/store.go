@@ -2,14 +2,11 @@ package resource
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -23,15 +20,26 @@ import (
 )
 
 // stateStore reads and writes files in the kops state store. A bucket may be in a different region from the cluster.
-type stateStore struct {
-	api *s3.Client
+type stateStore struct{ buckets *kopsstore.Buckets }
 
-	mu      sync.Mutex
-	regions map[string]string // by bucket name
-}
-
+// newStateStore returns a store that sends all requests with the credentials and the middleware of api.
 func newStateStore(api *s3.Client) *stateStore {
-	return &stateStore{api: api, regions: map[string]string{}}
+	var home string
+	if api != nil { // a caller that changes nothing in S3 may have no client
+		home = api.Options().Region
+	}
+
+	inRegion := func(_ context.Context, region string) (awsapi.Clients, error) {
+		if region == home {
+			return awsapi.Clients{S3: api}, nil
+		}
+
+		options := api.Options()
+		options.Region = region
+		options.ExpressCredentials = nil // they belong to one client, and s3.New would modify them
+		return awsapi.Clients{S3: s3.New(options)}, nil
+	}
+	return &stateStore{buckets: kopsstore.NewBuckets(home, inRegion)}
 }
 
 // put writes an object.
@@ -56,7 +64,12 @@ func newPutInput(location s3Path, content string) *s3.PutObjectInput {
 }
 
 func (s *stateStore) sendPut(ctx context.Context, in *s3.PutObjectInput) error {
-	_, err := callInBucketRegion(ctx, s, aws.ToString(in.Bucket), s.api.PutObject, in)
+	api, err := s.buckets.UnguardedClient(ctx, aws.ToString(in.Bucket))
+	if err != nil {
+		return err
+	}
+
+	_, err = api.PutObject(ctx, in)
 	if awscall.IsResourceBusy(err) {
 		return &condition.WaitError{Reason: BusyWith("another client's write to the same file"), Refused: true}
 	}
@@ -86,8 +99,13 @@ func (s *stateStore) putPublic(ctx context.Context, location s3Path, content str
 // needsACL reports whether a write must set the public-read ACL: an existing object has that ACL now, or the object is new and
 // the bucket's policy is not public.
 func (s *stateStore) needsACL(ctx context.Context, location s3Path, exists bool) (bool, error) {
+	api, err := s.buckets.UnguardedClient(ctx, location.bucket)
+	if err != nil {
+		return false, err
+	}
+
 	if exists {
-		acl, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{
+		acl, err := api.GetObjectAcl(ctx, &s3.GetObjectAclInput{
 			Bucket: &location.bucket,
 			Key:    &location.key,
 		})
@@ -97,7 +115,7 @@ func (s *stateStore) needsACL(ctx context.Context, location s3Path, exists bool)
 		return slices.ContainsFunc(acl.Grants, isPublicReadGrant), nil
 	}
 
-	status, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{
+	status, err := api.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{
 		Bucket: &location.bucket,
 	})
 	isPublic, err := awsapi.IsPolicyPublic(status, err)
@@ -124,7 +142,12 @@ func (s *stateStore) readFile(ctx context.Context, ids topology.Bindings, name s
 
 // getObject returns the content and ETag of an object.
 func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag string, err error) {
-	out, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObject, &s3.GetObjectInput{
+	api, err := s.buckets.UnguardedClient(ctx, location.bucket)
+	if err != nil {
+		return "", "", err
+	}
+
+	out, err := api.GetObject(ctx, &s3.GetObjectInput{
 		Bucket: aws.String(location.bucket),
 		Key:    aws.String(location.key),
 	})
@@ -142,118 +165,35 @@ func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag
 
 // listFiles lists a folder recursively, and returns paths relative to it.
 func (s *stateStore) listFiles(ctx context.Context, folder s3Path) ([]string, error) {
-	in := &s3.ListObjectsV2Input{
-		Bucket: aws.String(folder.bucket),
-		Prefix: aws.String(folder.key + "/"),
+	api, err := s.buckets.UnguardedClient(ctx, folder.bucket)
+	if err != nil {
+		return nil, err
+	}
+
+	prefix := folder.key + "/"
+	pages := s3.NewListObjectsV2Paginator(api, &s3.ListObjectsV2Input{Bucket: &folder.bucket, Prefix: &prefix})
+	objects, err := awsapi.CollectPages(ctx, pages, func(page *s3.ListObjectsV2Output) []s3types.Object { return page.Contents })
+	if err != nil {
+		return nil, err
 	}
 
 	var names []string
-	for {
-		out, err := callInBucketRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, in)
-		if err != nil {
-			return nil, err
-		}
-
-		for _, o := range out.Contents {
-			names = append(names, strings.TrimPrefix(aws.ToString(o.Key), folder.key+"/"))
-		}
-		if aws.ToString(out.NextContinuationToken) == "" {
-			return names, nil
-		}
-		in.ContinuationToken = out.NextContinuationToken
+	for _, object := range objects {
+		names = append(names, strings.TrimPrefix(aws.ToString(object.Key), prefix))
 	}
+	return names, nil
 }
 
 // remove deletes an object. It succeeds if the object does not exist.
 func (s *stateStore) remove(ctx context.Context, location s3Path) error {
-	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.DeleteObject, &s3.DeleteObjectInput{
+	api, err := s.buckets.UnguardedClient(ctx, location.bucket)
+	if err != nil {
+		return err
+	}
+
+	_, err = api.DeleteObject(ctx, &s3.DeleteObjectInput{
 		Bucket: aws.String(location.bucket),
 		Key:    aws.String(location.key),
 	})
 	return err
-}
-
-// callInBucketRegion makes an S3 call in the bucket's region, which may differ from the cluster's.
-func callInBucketRegion[In, Out any](
-	ctx context.Context,
-	s *stateStore,
-	bucket string,
-	call func(context.Context, *In, ...func(*s3.Options)) (*Out, error),
-	in *In,
-) (*Out, error) {
-	region, err := s.bucketRegion(ctx, bucket)
-	if err != nil {
-		return nil, err
-	}
-	return call(ctx, in, func(o *s3.Options) { o.Region = region })
-}
-
-// bucketRegion returns the region of a bucket, and caches it.
-func (s *stateStore) bucketRegion(ctx context.Context, bucket string) (string, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if region := s.regions[bucket]; region != "" {
-		return region, nil
-	}
-
-	region, err := awsapi.BucketRegion(ctx, s.api, bucket)
-	if err != nil {
-		return "", err
-	}
-	s.regions[bucket] = region
-	return region, nil
-}
-
-// An s3Path is the location of an object or folder in S3.
-type s3Path struct{ bucket, key string }
-
-func (p s3Path) String() string { return "s3://" + p.bucket + "/" + p.key }
-
-func (p s3Path) join(names ...string) s3Path {
-	return s3Path{bucket: p.bucket, key: path.Join(p.key, path.Join(names...))}
-}
-
-// sibling returns a path relative to the parent folder of p.
-func (p s3Path) sibling(names ...string) s3Path {
-	parent := s3Path{bucket: p.bucket, key: path.Dir(p.key)}
-	return parent.join(names...)
-}
-
-// clusterFolder returns the cluster's folder in the state store.
-func clusterFolder(ids topology.Bindings) (s3Path, error) {
-	base, known := ids[topology.Ref{Kind: topology.KindStateStore}]
-	if !known {
-		return s3Path{}, errors.New("the location of the cluster's state store is unknown")
-	}
-	return parseS3URL(base)
-}
-
-func parseS3URL(url string) (s3Path, error) {
-	rest, isS3 := strings.CutPrefix(url, "s3://")
-	if !isS3 {
-		return s3Path{}, fmt.Errorf("%s is not an s3:// URL, and Quorate writes only to S3", url)
-	}
-	bucket, key, _ := strings.Cut(rest, "/")
-	return s3Path{bucket: bucket, key: strings.Trim(key, "/")}, nil
-}
-
-// resolveStorePath returns the S3 location of a state store file. name is either a URL or a path relative to the cluster's
-// folder. If the manifest has moved the path's top folder elsewhere, as keyStore does for pki, ids has that folder's URL, and it
-// is used instead.
-func resolveStorePath(ids topology.Bindings, name string) (s3Path, error) {
-	if strings.Contains(name, "://") {
-		return parseS3URL(name)
-	}
-
-	top, rest, _ := strings.Cut(name, "/")
-	if url, relocated := ids[topology.Ref{Kind: topology.KindStateStore, Name: top}]; relocated {
-		return parseS3URL(url + "/" + rest)
-	}
-
-	folder, err := clusterFolder(ids)
-	if err != nil {
-		return s3Path{}, err
-	}
-	return folder.join(name), nil
 }

@@ -14,6 +14,10 @@ import (
 
 func TestAPublicFileWaitsForAnotherClientsWrite(t *testing.T) {
 	bucket := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("location") {
+			fmt.Fprint(w, "<LocationConstraint>eu-north-1</LocationConstraint>")
+			return
+		}
 		if r.Method == http.MethodGet {
 			fmt.Fprint(w, "<PolicyStatus><IsPublic>false</IsPublic></PolicyStatus>")
 			return
@@ -23,8 +27,7 @@ func TestAPublicFileWaitsForAnotherClientsWrite(t *testing.T) {
 	}))
 	defer bucket.Close()
 
-	store := newStateStore(s3.New(s3.Options{BaseEndpoint: &bucket.URL, UsePathStyle: true}))
-	store.regions["issuer"] = testRegion
+	store := newStateStore(s3.New(s3.Options{Region: testRegion, BaseEndpoint: &bucket.URL, UsePathStyle: true}))
 
 	err := store.putPublic(t.Context(), s3Path{bucket: "issuer", key: "openid/v1/jwks"}, "{}", false)
 	if !condition.WaitReason(err).IsSet() || strings.Contains(err.Error(), "ACL") {

@@ -17,6 +17,10 @@ func TestBackupsAreOpenedInOnePlace(t *testing.T) {
 	checkOnlyCalledIn(t, "internal/etcdbackup", "OpenBackup(", 3)
 }
 
+func TestUnguardedClientsAreUsedInOnePlace(t *testing.T) {
+	checkOnlyCalledIn(t, "apply/resource", "UnguardedClient(", 5)
+}
+
 // checkOnlyCalledIn checks that the text of a call occurs exactly wantCalls times in pkg, and in no other package but
 // internal/kopsstore, which defines the functions. It ignores test files.
 func checkOnlyCalledIn(t *testing.T, pkg, call string, wantCalls int) {

@@ -2,7 +2,8 @@
 //
 // Start with [Buckets.Open], then [Read] (cluster.go). The stores of this package list objects that hold keys, secrets, tokens
 // or etcd data, but refuse to read them. The exceptions are [ReadPrivateKeyset] and [Buckets.OpenUnrestricted], whose only
-// caller is internal/kopskeys, and [OpenBackup], whose only caller is internal/etcdbackup.
+// caller is internal/kopskeys, [OpenBackup], whose only caller is internal/etcdbackup, and [Buckets.UnguardedClient], with
+// which apply/resource writes kops's files.
 package kopsstore
 
 import (
@@ -113,6 +114,11 @@ func ResolvePath(ctx context.Context, stores Opener, home Store, file string) (S
 		return nil, "", err
 	}
 	return store, key, nil
+}
+
+// UnguardedClient returns the S3 client for the region of a bucket. Unlike a [Store], it can write any object, and read secrets.
+func (b *Buckets) UnguardedClient(ctx context.Context, bucket string) (*s3.Client, error) {
+	return b.clientFor(ctx, bucket)
 }
 
 // clientFor returns an S3 client for the region of the named bucket, which it resolves on first use.
