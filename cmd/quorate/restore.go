@@ -122,8 +122,7 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 			return nil // a restore can only be followed by its ID
 		}
 		return r.change.runAudited(ctx, nil, func(log *recording.CommandLog) error {
-			r.audit = log
-			return r.followOrCancel(ctx, last.Confirmation)
+			return r.followOrCancel(ctx, log, last.Confirmation)
 		})
 	}
 
@@ -138,7 +137,6 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 	id := listRestoreRequests(planned)[0].ID
 	queue := func(ctx context.Context) error { return r.queueRestore(ctx, planned, id) }
 	return r.change.runAudited(ctx, &planned, func(log *recording.CommandLog) error {
-		r.audit = log
 		if err := r.change.releaseHolds(ctx, log); err != nil {
 			return err
 		}
@@ -148,7 +146,7 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 		if err := log.RunStep(ctx, "queue", id, queue); err != nil {
 			return err
 		}
-		return r.followOrCancel(ctx, id)
+		return r.followOrCancel(ctx, log, id)
 	})
 }
 
@@ -254,8 +252,8 @@ func (r *restoreRun) queueRestore(ctx context.Context, planned planning.Planned,
 }
 
 // followOrCancel follows the restore to its end. After a failure, it tries to cancel the restore.
-func (r *restoreRun) followOrCancel(ctx context.Context, id string) error {
-	if err := r.followRestore(ctx, id); err != nil {
+func (r *restoreRun) followOrCancel(ctx context.Context, log *recording.CommandLog, id string) error {
+	if err := r.followRestore(ctx, log, id); err != nil {
 		r.cancelRestore(ctx, id)
 		return err
 	}
@@ -264,7 +262,7 @@ func (r *restoreRun) followOrCancel(ctx context.Context, id string) error {
 
 // followRestore runs the restore if it can take the cluster's lease (its lock in the state store). While another process holds
 // the lease, it prints that process's progress.
-func (r *restoreRun) followRestore(ctx context.Context, id string) error {
+func (r *restoreRun) followRestore(ctx context.Context, log *recording.CommandLog, id string) error {
 	var printedPhase restore.Phase
 	for ctx.Err() == nil {
 		session, leaseErr := r.service.OpenSession(ctx, r.cluster)
@@ -275,7 +273,9 @@ func (r *restoreRun) followRestore(ctx context.Context, id string) error {
 			if err := r.change.checkServiceCommit(ctx); err != nil {
 				return err
 			}
-			return r.converge(ctx, session, r.cluster, restoreSource{r.audit})
+
+			converging := convergence{applier: r.applier, session: session, cluster: r.cluster, source: restoreSource{log}, audit: log}
+			return converging.run(ctx)
 		}
 		if !errors.Is(leaseErr, lease.ErrHeld) {
 			return explainAWSError(leaseErr)
