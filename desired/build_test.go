@@ -22,6 +22,12 @@ func buildOne(t *testing.T, edits ...edit) Cluster {
 	return clusters[0]
 }
 
+// buildEdited builds the valid manifest with edits.
+func buildEdited(t *testing.T, edits ...edit) ([]Cluster, []Problem) {
+	t.Helper()
+	return Build([]File{{"k.yaml", []byte(applyEdits(t, string(readFile(t, "testdata/clusters/private.yaml")), edits))}})
+}
+
 func TestClusterPolicyIsReadFromAnnotations(t *testing.T) {
 	c := buildOne(t)
 	if diff := cmp.Diff([]string{"k.example.com", "k.yaml", "eu-west-1"}, []string{c.Name, c.File, c.Region}); diff != "" {
@@ -169,5 +175,25 @@ func TestKopsIsNotAskedAboutInputPastALimit(t *testing.T) {
 		if len(clusters) > 0 || len(problems) != 1 {
 			t.Errorf("too many %s: got %d clusters, want none and one problem:\n%s", name, len(clusters), listProblems(problems))
 		}
+	}
+}
+
+func TestClusterWithoutConfigBaseUsesTheDefaultStateStore(t *testing.T) {
+	good := string(readFile(t, "testdata/clusters/private.yaml"))
+	bare := applyEdits(t, good, []edit{{old: "  configBase: s3://state.example.com/k.example.com\n"}})
+	clusters, problems := BuildChecked("s3://state.example.com/", []File{{"k.yaml", []byte(bare)}}, nil, nil)
+	if len(clusters) != 1 {
+		t.Fatal(listProblems(problems))
+	}
+
+	explicit := buildOne(t)
+	var got, want strings.Builder
+	describeTopology(&got, clusters[0])
+	describeTopology(&want, explicit)
+	if diff := cmp.Diff(want.String(), got.String()); diff != "" {
+		t.Errorf("the cluster differs from the one with configBase (-want +got):\n%s", diff)
+	}
+	if clusters[0].Digest != explicit.Digest {
+		t.Error("the digest differs from that of the cluster with configBase")
 	}
 }
