@@ -5,23 +5,89 @@ import (
 	"testing"
 )
 
+// volumeWith returns a valid volume with one more line.
+func volumeWith(line string) string {
+	return `
+resource "aws_ebs_volume" "a" {
+  size = 20
+  tags = {Name = "a"}
+  ` + line + `
+}
+`
+}
+
+// templateWith returns a launch template with one metadata option.
+func templateWith(option string) string {
+	return `
+resource "aws_launch_template" "a" {
+  metadata_options {
+    ` + option + `
+  }
+}
+`
+}
+
+func TestKnownTerraformIsConverted(t *testing.T) {
+	if _, err := Convert(Input{Files: map[string]string{ConfigFile: volumeWith("")}}); err != nil {
+		t.Error(err)
+	}
+}
+
 // The inputs are what a future kops might write. Real kops output is converted in the tests of desired and test/kops.
 func TestUnknownTerraformIsRejectedByName(t *testing.T) {
-	const volume = "resource \"aws_ebs_volume\" \"a\" {\n  size = 20\n  tags = {Name = \"a\"}\n%s}\n"
-	for want, config := range map[string]string{
-		"": strings.Replace(volume, "%s", "", 1),
-		"the attribute aws_ebs_volume.multi_attach_enabled":                strings.Replace(volume, "%s", "  multi_attach_enabled = true\n", 1),
-		"the block aws_ebs_volume.timeouts":                                strings.Replace(volume, "%s", "  timeouts {\n  }\n", 1),
-		"the value of aws_ebs_volume.iops in a":                            strings.Replace(volume, "%s", "  iops = local.iops\n", 1),
-		"the resource aws_placement_group.a":                               "resource \"aws_placement_group\" \"a\" {\n}\n",
-		"the attribute aws_route.destination_cidr_block":                   "resource \"aws_route_table\" \"a\" {\n}\nresource \"aws_route\" \"b\" {\n  route_table_id = \"rtb-1\"\n  destination_cidr_block = \"::/0\"\n}\n",
-		"the Terraform block module":                                       "module \"a\" {\n}\n",
-		"the attribute aws_launch_template.metadata_options.instance_tags": "resource \"aws_launch_template\" \"a\" {\n  metadata_options {\n    instance_tags = true\n  }\n}\n",
-		"the value of aws_launch_template.metadata_options.http_endpoint":  "resource \"aws_launch_template\" \"a\" {\n  metadata_options {\n    http_endpoint = \"disabled\"\n  }\n}\n",
+	for _, c := range []struct{ name, config, wantError string }{
+		{
+			name:      "an attribute",
+			config:    volumeWith("multi_attach_enabled = true"),
+			wantError: "the attribute aws_ebs_volume.multi_attach_enabled",
+		},
+		{
+			name:      "a block",
+			config:    volumeWith("timeouts {}"),
+			wantError: "the block aws_ebs_volume.timeouts",
+		},
+		{
+			name:      "an expression",
+			config:    volumeWith("iops = local.iops"),
+			wantError: "the value of aws_ebs_volume.iops in a",
+		},
+		{
+			name:      "a type of resource",
+			config:    `resource "aws_placement_group" "a" {}`,
+			wantError: "the resource aws_placement_group.a",
+		},
+		{
+			name: "a route of an unknown table",
+			config: `
+resource "aws_route_table" "a" {}
+resource "aws_route" "b" {
+  route_table_id         = "rtb-1"
+  destination_cidr_block = "::/0"
+}
+`,
+			wantError: "the attribute aws_route.destination_cidr_block",
+		},
+		{
+			name:      "a module",
+			config:    `module "a" {}`,
+			wantError: "the Terraform block module",
+		},
+		{
+			name:      "an attribute in a block",
+			config:    templateWith("instance_tags = true"),
+			wantError: "the attribute aws_launch_template.metadata_options.instance_tags",
+		},
+		{
+			name:      "a value in a block",
+			config:    templateWith(`http_endpoint = "disabled"`),
+			wantError: "the value of aws_launch_template.metadata_options.http_endpoint",
+		},
 	} {
-		_, err := Convert(Input{Files: map[string]string{ConfigFile: config}})
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("the error is %v, want %q", err, want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			_, err := Convert(Input{Files: map[string]string{ConfigFile: c.config}})
+			if err == nil || !strings.Contains(err.Error(), c.wantError) {
+				t.Errorf("error = %v, want one with %q", err, c.wantError)
+			}
+		})
 	}
 }
