@@ -38,7 +38,7 @@ var releasedKeys = map[int]struct {
 	checksum string
 }{
 	1: {1488, "93ed914a8d9bef7d84b53706b87c87ec"},
-	2: {1578, "3cde912eda0dfc08b4fbb5f7c9e9dcd1"},
+	2: {226, "d8719e77599a983b2f93ff6577a72fc7"},
 }
 
 func TestFrozenStateIsUnchanged(t *testing.T) {

@@ -29,21 +29,38 @@ func (k Key) String() string { return strings.TrimSpace(k.Owner + " " + k.Path +
 // KeysFile returns the path of a format's list, relative to [Dir].
 func KeysFile(version int) string { return fmt.Sprintf("keys/format-%d.txt", version) }
 
-// Keys returns the list of a format.
+// Keys returns all keys of a format. Its list has only what differs from the format before it: first the keys that it has dropped, each
+// after "- ", and then those that it has added.
 func Keys(t testing.TB, version int) (keys []Key) {
 	t.Helper()
 
 	data, err := os.ReadFile(dataPath(KeysFile(version)))
 	if err != nil {
-		t.Fatalf("format %d needs a list of keys; copy that of the format before it, and remove what is migrated: %v", version, err)
+		t.Fatalf(`format %d needs a list of keys; begin it with those that are migrated, each after "- ": %v`, version, err)
+	}
+	if version > 1 {
+		keys = Keys(t, version-1)
 	}
 
+	var added []Key
 	for line := range strings.Lines(string(data)) {
-		owner, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+		line, isDropped := strings.CutPrefix(strings.TrimSpace(line), "- ")
+		owner, rest, _ := strings.Cut(line, " ")
 		path, value, _ := strings.Cut(rest, " ")
-		keys = append(keys, Key{Owner: owner, Path: path, Value: value})
+		key := Key{Owner: owner, Path: path, Value: value}
+		if !isDropped {
+			added = append(added, key)
+			continue
+		}
+
+		// No checksum covers the lines that are appended after a release, so they must not drop a key.
+		at := slices.Index(keys, key)
+		if at < 0 || len(added) > 0 {
+			t.Fatalf("%s cannot drop %q: only its first lines may drop keys, and only those of the format before it", KeysFile(version), key)
+		}
+		keys = slices.Delete(keys, at, at+1)
 	}
-	return keys
+	return append(keys, added...)
 }
 
 func keysOf(t testing.TB, version int, owner string) []Key {
