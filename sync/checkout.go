@@ -178,7 +178,7 @@ func acceptsToken(repository string) bool {
 
 // openHost opens the Git host of a repository. If no kind of host is configured and there is no API credential, statuses are
 // posted as Git notes.
-func openHost(r RepositoryConfig, notes commitstatus.Poster, log *slog.Logger) (host.Host, error) {
+func openHost(r RepositoryConfig, notes commitstatus.Poster, log *slog.Logger) (host.StatusHost, error) {
 	cfg := r.Host
 	cfg.Repository = r.Git.URL
 	cfg.Notes = notes

@@ -34,7 +34,10 @@ func ReadProtection(ctx context.Context, r RepositoryConfig) (host.Protection, e
 	if err != nil {
 		return host.Protection{}, err
 	}
-	return gitHost.Protection(ctx, r.branch())
+	if !host.HasPullRequests(gitHost) {
+		return host.Protection{}, nil
+	}
+	return host.API(gitHost).Protection(ctx, r.branch())
 }
 
 // CheckTeams returns what would keep the reviewers that the rules name from giving their approvals, one sentence for each problem.

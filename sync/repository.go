@@ -53,7 +53,7 @@ type repository struct {
 	schedule  *schedule.Schedule
 	promotion *promotion.Promotion
 
-	host      host.Host
+	host      host.StatusHost
 	outbox    *outbox.Outbox
 	statuses  *commitstatus.Sender
 	corrector *reporting.Corrector
@@ -296,7 +296,7 @@ func (r *repository) openRollouts(approvals rollouts.Approvals) error {
 	r.rollouts = &rollouts.Publisher{
 		Tracker:   tracker,
 		Changelog: &changelog.Reader{Repository: r.git.Repo, Units: r.readUnits},
-		Host:      r.host,
+		Host:      host.API(r.host),
 		Branch:    r.branch(),
 		Approvals: approvals,
 		AuditLog:  r.audit,
@@ -351,7 +351,7 @@ func (r *repository) openReviews(shown *review.ShownPlans) error {
 
 	cfg := s.cfg.PullRequests
 	r.reviews = review.New(review.Config{
-		Host:           host.WithShard(host.WhileLeading(r.host, s.elector), s.cfg.Shard),
+		Host:           host.WithShard(host.WhileLeading(host.API(r.host), s.elector), s.cfg.Shard),
 		Shard:          s.cfg.Shard,
 		Repository:     mirror,
 		Path:           r.Path,

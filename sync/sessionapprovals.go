@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/review/proposals"
 	"github.com/quorate/quorate/sync/rules"
@@ -104,7 +105,7 @@ func (s *Service) judgeBranch(
 			return err
 		}
 		merges := review.NewMerges(review.Config{
-			Host: gitHost, Repository: pulls, Branch: repo.branch(), Planner: planner, Shown: review.NoShownPlans(), Log: s.log,
+			Host: host.API(gitHost), Repository: pulls, Branch: repo.branch(), Planner: planner, Shown: review.NoShownPlans(), Log: s.log,
 		}, nil)
 		command := commandCheck{local: local, access: s.access, reader: &manifests.Reader{Repository: branch, Expand: access.ExpandTemplates(ctx)}}
 		check := authorization.New(authorization.Config{History: branch, Service: command, Reviews: merges, IsCommand: true, Log: s.log})

@@ -193,7 +193,7 @@ func (c *commenter) postPlans(ctx context.Context, plans []render.Plan, problems
 	}
 	_ = render.Markdown(&body, plans...) // writing to a strings.Builder cannot fail
 
-	target, err := host.Open(c.host)
+	target, err := host.OpenAPI(c.host)
 	if err != nil {
 		return fmt.Errorf("connect to the Git host to post the plan: %w", err)
 	}

@@ -17,7 +17,7 @@ import (
 // forgotten service has replaced would otherwise stay for good.
 type Corrector struct {
 	Statuses *commitstatus.Sender
-	Host     host.Host
+	Host     host.StatusHost
 	Elector  *leader.Elector
 	// Interval is the least time between two comparisons.
 	Interval time.Duration

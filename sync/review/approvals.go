@@ -127,8 +127,9 @@ func (s *Service) enforcementWarning(ctx context.Context) string {
 
 // CheckEnforcement returns the zero condition if the branch requires the approvals status of the shard, which may be empty.
 // Otherwise the condition says that it does not, or why that is unknown.
-func CheckEnforcement(ctx context.Context, h host.Host, branch, shard string) condition.Condition {
-	if !host.HasPullRequests(h) {
+func CheckEnforcement(ctx context.Context, gitHost host.StatusHost, branch, shard string) condition.Condition {
+	h := host.API(gitHost)
+	if h == nil {
 		return condition.Of(condition.ApprovalsNeedHost)
 	}
 

@@ -44,7 +44,7 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 // endClosedPull ends the approvals of a pull request that is no longer listed, and withdraws its success unless it was merged.
 // Otherwise its author could reopen it after the base has changed, and merge it before the next poll.
 func (s *Service) endClosedPull(ctx context.Context, number int, shown shownPlan, heads map[string]bool) error {
-	pr, err := s.cfg.Host.PullRequest(ctx, number)
+	pr, err := s.cfg.readPull(ctx, number)
 	switch {
 	case err != nil && !errors.Is(err, host.ErrNotFound):
 		return err

@@ -80,6 +80,7 @@ type Config struct {
 	// statuses that are about a whole pull request.
 	Shard string
 
+	// Host is nil for plain Git, which has no pull requests.
 	Host       host.Host
 	Statuses   Statuses
 	Repository Repository
@@ -115,4 +116,12 @@ type Config struct {
 	Parallel int
 
 	Log *slog.Logger
+}
+
+// readPull reads a pull request whose number is from stored state, which may be older than a move to plain Git.
+func (c Config) readPull(ctx context.Context, number int) (host.PullRequest, error) {
+	if c.Host == nil {
+		return host.PullRequest{}, host.ErrNoPullRequests
+	}
+	return c.Host.PullRequest(ctx, number)
 }

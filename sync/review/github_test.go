@@ -87,7 +87,7 @@ func (g *fakeGitHub) connect(t *testing.T) func(*Config) {
 	if err := os.WriteFile(tokenFile, []byte("token"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	client, err := host.Open(host.Config{Repository: "https://github.com/acme/clusters", TokenFile: tokenFile, Transport: g})
+	client, err := host.OpenAPI(host.Config{Repository: "https://github.com/acme/clusters", TokenFile: tokenFile, Transport: g})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -132,6 +132,9 @@ func (p *progressCommenter) updateProgress(ctx context.Context, number int, all 
 		return nil
 	}
 
+	if p.cfg.Host == nil {
+		return fmt.Errorf("read the plan that was reviewed: %w", host.ErrNoPullRequests)
+	}
 	if !isKnown {
 		own, err := p.cfg.Host.StickyComments(ctx, number)
 		if err != nil {

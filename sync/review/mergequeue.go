@@ -28,6 +28,10 @@ type mergeGroup struct {
 
 // syncMergeGroups lists the merge groups and schedules those that need a plan.
 func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullRequest) error {
+	if s.cfg.Host == nil {
+		return nil
+	}
+
 	listed, err := s.cfg.Host.MergeGroups(ctx, s.cfg.Branch)
 	if err != nil {
 		if ctx.Err() == nil {

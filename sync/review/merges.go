@@ -105,6 +105,10 @@ func (s *Merges) FindApproval(ctx context.Context, query authorization.Query) (a
 
 // FindPull returns the number of the pull request that the Git host names for a commit of the branch, or zero.
 func (s *Merges) FindPull(ctx context.Context, commit string) (int, error) {
+	if s.cfg.Host == nil {
+		return 0, nil
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 
@@ -120,7 +124,7 @@ func (s *Merges) IsFromPull(ctx context.Context, head string, number int, commit
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 
-	pr, err := s.cfg.Host.PullRequest(ctx, number)
+	pr, err := s.cfg.readPull(ctx, number)
 	if err == nil {
 		err = s.fetchMerged(ctx, head, pr)
 	}
@@ -152,7 +156,7 @@ func (s *Merges) listCandidates(ctx context.Context, query authorization.Query) 
 		}
 
 		for _, number := range showing {
-			pr, err := s.cfg.Host.PullRequest(ctx, number)
+			pr, err := s.cfg.readPull(ctx, number)
 			isCandidate := false
 			if err == nil && pr.Base == s.cfg.Branch {
 				isCandidate, err = s.mayHaveBrought(ctx, query, pr)
@@ -163,7 +167,7 @@ func (s *Merges) listCandidates(ctx context.Context, query authorization.Query) 
 		}
 
 		if query.Pull != 0 {
-			yield(s.cfg.Host.PullRequest(ctx, query.Pull))
+			yield(s.cfg.readPull(ctx, query.Pull))
 		}
 	}
 }

@@ -276,7 +276,7 @@ func TestAGitLabPipelineWithoutOurJobsApprovesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	if f.api, err = host.Open(host.Config{Repository: server.URL + "/acme/clusters.git", Kind: host.GitLab, TokenFile: token}); err != nil {
+	if f.api, err = host.OpenAPI(host.Config{Repository: server.URL + "/acme/clusters.git", Kind: host.GitLab, TokenFile: token}); err != nil {
 		t.Fatal(err)
 	}
 	f.restart()

@@ -108,6 +108,10 @@ func (s *Service) BaselineChanged() { s.queue.Add(pollItem) }
 
 // listOpenPulls updates s.open, and returns it.
 func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, error) {
+	if s.cfg.Host == nil {
+		return nil, nil
+	}
+
 	all, err := s.cfg.Host.PullRequests(ctx, s.cfg.Branch)
 	if err != nil {
 		return nil, err

@@ -35,8 +35,9 @@ func (l *loader) checkNewTeams(ctx context.Context, before, after rules.Rules) [
 }
 
 // CheckTeams returns a sentence for each team of the rules that cannot be read, and for each rule with too few reviewers.
-func CheckTeams(ctx context.Context, h host.Host, book rules.Rules) (problems []string) {
-	if !host.HasPullRequests(h) {
+func CheckTeams(ctx context.Context, gitHost host.StatusHost, book rules.Rules) (problems []string) {
+	h := host.API(gitHost)
+	if h == nil {
 		return nil
 	}
 

@@ -42,11 +42,12 @@ type Approvals interface {
 	Approvers(host.PullRequest) (approvers []string, wasJudged bool)
 }
 
-// A Publisher keeps a [Tracker] up to date, and publishes the starts and ends of its rollouts. All exported fields are required.
+// A Publisher keeps a [Tracker] up to date, and publishes the starts and ends of its rollouts. All exported fields but Host are required.
 type Publisher struct {
 	*Tracker
 	Changelog *changelog.Reader
-	Host      host.Host
+	// Host is nil for plain Git.
+	Host host.Host
 	// Branch is the branch into which pull requests are merged.
 	Branch    string
 	Approvals Approvals

@@ -84,7 +84,7 @@ func TestReadsAreConditionalAndNeverStale(t *testing.T) {
 				t.Fatal(err)
 			}
 			server := &listServer{}
-			h, err := Open(Config{Repository: "https://git.example.com/acme/clusters", Kind: c.kind, TokenFile: tokenFile, Transport: server})
+			h, err := OpenAPI(Config{Repository: "https://git.example.com/acme/clusters", Kind: c.kind, TokenFile: tokenFile, Transport: server})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -21,19 +21,33 @@ import (
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
-// fixture is a repository on a Git host, with these users: ada is an admin, bob may write, cleo may read, and mallory has an
-// account but no access. Quorate authenticates as robot, which is also an admin.
-type fixture interface {
-	// open returns a client that authenticates as robot. Its requests go through the fault injector.
-	open(t *testing.T) host.Host
+// statusFixture is a repository that takes commit statuses, with or without a Git host.
+type statusFixture interface {
+	// openStatuses returns a client whose requests go through the fault injector.
+	openStatuses(t *testing.T) host.StatusHost
+	repositoryFixture
+}
+
+type repositoryFixture interface {
 	faults() faultInjector
 	// mainTip returns the commit at the tip of main.
 	mainTip(t *testing.T) string
 	// statuses returns the statuses that users see on a commit, as "state: description" by context.
 	statuses(t *testing.T, commit string) map[string]string
+}
 
-	// hasPullRequests reports whether the host has pull requests. If it does not, none of the methods below is called.
-	hasPullRequests() bool
+// hostStatuses is a fixture as a statusFixture.
+type hostStatuses struct{ fixture }
+
+func (g hostStatuses) openStatuses(t *testing.T) host.StatusHost { return g.open(t) }
+
+// fixture is a repository on a Git host, with these users: ada is an admin, bob may write, cleo may read, and mallory has an
+// account but no access. Quorate authenticates as robot, which is also an admin.
+type fixture interface {
+	// open returns a client that authenticates as robot. Its requests go through the fault injector.
+	open(t *testing.T) host.Host
+	repositoryFixture
+
 	// openPullRequest opens a pull request that adds the files, optionally from a fork.
 	openPullRequest(t *testing.T, author string, fork bool, files ...string) (number int, head string)
 	// pageSize returns the maximum number of pull requests that the host lists per page.
@@ -72,18 +86,34 @@ type faultInjector interface {
 	requestCount(method string) int
 }
 
-// runContractTests tests the behavior that every host must have.
+// runStatusContractTests tests the behavior that every [host.StatusHost] must have.
+func runStatusContractTests(t *testing.T, g statusFixture) {
+	for _, c := range []struct {
+		name string
+		test func(t *testing.T, g statusFixture)
+	}{
+		{"a status moves, and each context stands alone", testStatusTransitions},
+		{"the same status is posted once", testDuplicateStatus},
+		{"a status that cannot be taken is rejected for good", testRejectedStatus},
+		{"an outage loses nothing", testOutage},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			g.faults().clear()
+			c.test(t, g)
+		})
+	}
+}
+
+// runContractTests tests the behavior that every [host.Host] must have.
 func runContractTests(t *testing.T, g fixture) {
+	runStatusContractTests(t, hostStatuses{g})
+
 	for _, c := range []struct {
 		name string
 		test func(t *testing.T, g fixture)
 	}{
-		{"a status moves, and each context stands alone", testStatusTransitions},
 		{"a status that someone has replaced is corrected", testCorrectedStatus},
-		{"the same status is posted once", testDuplicateStatus},
-		{"a status that cannot be taken is rejected for good", testRejectedStatus},
 		{"a rate limit is waited out in silence", testRateLimits},
-		{"an outage loses nothing", testOutage},
 		{"pull requests", testPullRequests},
 		{"long lists are read to their end", testPagination},
 		{"one comment is kept in its place", testStickyComment},
@@ -102,7 +132,7 @@ func runContractTests(t *testing.T, g fixture) {
 	}
 }
 
-func newStatus(t *testing.T, g fixture, state commitstatus.State, text string) commitstatus.Status {
+func newStatus(t *testing.T, g repositoryFixture, state commitstatus.State, text string) commitstatus.Status {
 	name := strings.NewReplacer("/", "-", "_", "-").Replace(t.Name())
 	return commitstatus.Status{Commit: g.mainTip(t), Context: "quorate/" + name, State: state, Description: text, URL: "https://quorate.example.com/7"}
 }
@@ -114,15 +144,15 @@ func post(t *testing.T, p commitstatus.Poster, s commitstatus.Status) {
 	}
 }
 
-func wantStatus(t *testing.T, g fixture, s commitstatus.Status, want string) {
+func wantStatus(t *testing.T, g repositoryFixture, s commitstatus.Status, want string) {
 	t.Helper()
 	if got := g.statuses(t, s.Commit)[s.Context]; got != want {
 		t.Errorf("%s is %q, want %q", s.Context, got, want)
 	}
 }
 
-func testStatusTransitions(t *testing.T, g fixture) {
-	h := g.open(t)
+func testStatusTransitions(t *testing.T, g statusFixture) {
+	h := g.openStatuses(t)
 	s := newStatus(t, g, commitstatus.Pending, "waiting: control plane 1/3")
 	other := s
 	other.Context += "-other"
@@ -141,17 +171,17 @@ func testStatusTransitions(t *testing.T, g fixture) {
 }
 
 // newSender wraps the host in a sender, as the service does. The sender keeps its state in dir.
-func newSender(t *testing.T, h host.Host, dir string) *commitstatus.Sender {
+func newSender(t *testing.T, h host.StatusHost, dir string) *commitstatus.Sender {
 	t.Helper()
 	return commitstatus.NewSender(commitstatus.Config{State: statetest.Document(t, filepath.Join(dir, "statuses.json")), Next: h, Outbox: outbox.New()})
 }
 
-func testDuplicateStatus(t *testing.T, g fixture) {
+func testDuplicateStatus(t *testing.T, g statusFixture) {
 	dir := t.TempDir()
 	s := newStatus(t, g, commitstatus.Success, "converged")
-	post(t, newSender(t, g.open(t), dir), s)
+	post(t, newSender(t, g.openStatuses(t), dir), s)
 	before := g.faults().requestCount("POST")
-	p := newSender(t, g.open(t), dir) // simulates a restart
+	p := newSender(t, g.openStatuses(t), dir) // simulates a restart
 	post(t, p, s)
 	post(t, p, s)
 	if after := g.faults().requestCount("POST"); after != before {
@@ -160,13 +190,13 @@ func testDuplicateStatus(t *testing.T, g fixture) {
 	wantStatus(t, g, s, "success: converged")
 }
 
-func testRejectedStatus(t *testing.T, g fixture) {
-	h := g.open(t)
+func testRejectedStatus(t *testing.T, g statusFixture) {
+	h := g.openStatuses(t)
 	bad := newStatus(t, g, "perhaps", "?")
 	if err := h.Post(t.Context(), bad); !errors.Is(err, commitstatus.ErrRejected) {
 		t.Errorf("Post() with an unknown state = %v, want ErrRejected", err)
 	}
-	if !g.hasPullRequests() {
+	if !host.HasPullRequests(h) {
 		return // plain Git can write a note for any commit hash
 	}
 	gone := newStatus(t, g, commitstatus.Success, "converged")
@@ -177,9 +207,6 @@ func testRejectedStatus(t *testing.T, g fixture) {
 }
 
 func testRateLimits(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		t.Skip("Git has no rate limits")
-	}
 	for _, limitName := range g.faults().rateLimitNames() {
 		t.Run(limitName, func(t *testing.T) { testRateLimit(t, g, limitName) })
 	}
@@ -228,11 +255,11 @@ func waitUntil(t *testing.T, at time.Time) {
 // hangTimeout is how long a test waits for a host that never answers. The other faults fail immediately.
 const hangTimeout = 500 * time.Millisecond
 
-func testOutage(t *testing.T, g fixture) {
+func testOutage(t *testing.T, g statusFixture) {
 	for name, fail := range map[string]func(){
 		"answers 502": g.faults().badGateway, "breaks connections": g.faults().dropConnections, "does not answer": g.faults().hang,
 	} {
-		sender := newSender(t, g.open(t), t.TempDir())
+		sender := newSender(t, g.openStatuses(t), t.TempDir())
 		s := newStatus(t, g, commitstatus.Success, "converged though it "+name)
 		fail()
 		ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
@@ -240,10 +267,10 @@ func testOutage(t *testing.T, g fixture) {
 		if err := sender.Post(ctx, s); !errors.Is(err, outbox.ErrDeferred) {
 			t.Fatalf("host %s: Post() = %v, want ErrDeferred", name, err)
 		}
-		if g.hasPullRequests() {
+		if api := host.API(g.openStatuses(t)); api != nil {
 			ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
 			defer cancel()
-			if _, err := g.open(t).PullRequests(ctx, "main"); !errors.Is(err, host.ErrUnavailable) {
+			if _, err := api.PullRequests(ctx, "main"); !errors.Is(err, host.ErrUnavailable) {
 				t.Errorf("host %s: PullRequests() = %v, want ErrUnavailable", name, err)
 			}
 		}
@@ -271,15 +298,6 @@ func findPullRequest(t *testing.T, h host.Host, number int) (host.PullRequest, [
 
 func testPullRequests(t *testing.T, g fixture) {
 	h := g.open(t)
-	if !g.hasPullRequests() {
-		if all, err := h.PullRequests(t.Context(), "main"); err != nil || len(all) != 0 {
-			t.Errorf("PullRequests() = %v, %v; want none on plain Git", all, err)
-		}
-		if err := h.UpsertComment(t.Context(), 1, host.StickyComment{Name: "plan"}); !errors.Is(err, host.ErrNotFound) {
-			t.Errorf("UpsertComment() = %v, want ErrNotFound on plain Git", err)
-		}
-		return
-	}
 	for _, c := range []struct {
 		author string
 		fork   bool
@@ -302,9 +320,6 @@ func testPullRequests(t *testing.T, g fixture) {
 }
 
 func testPagination(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		t.Skip("plain Git has no lists")
-	}
 	h := g.open(t)
 	number, _ := g.openPullRequest(t, "bob", false, "many.yaml")
 	many := g.pageSize() + 1
@@ -320,9 +335,6 @@ func testPagination(t *testing.T, g fixture) {
 }
 
 func testStickyComment(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		t.Skip("plain Git has no comments")
-	}
 	h := g.open(t)
 	number, _ := g.openPullRequest(t, "bob", false, "kept.yaml")
 	g.postComment(t, number, "bob", "Please look.")
@@ -359,9 +371,6 @@ func testStickyComment(t *testing.T, g fixture) {
 }
 
 func testCommentTruncation(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		t.Skip("plain Git has no comments")
-	}
 	h := g.open(t)
 	number, _ := g.openPullRequest(t, "bob", false, "cut.yaml")
 	body := "<details><summary>ha</summary>\n\n```\n" + strings.Repeat("+ subnet/us-east-1a.ha.example.com …\n", 30_000) + "```\n\n</details>\n"
@@ -385,9 +394,6 @@ func testCommentTruncation(t *testing.T, g fixture) {
 }
 
 func testListComments(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		t.Skip("plain Git has no comments")
-	}
 	h := g.open(t)
 	number, _ := g.openPullRequest(t, "bob", false, "read.yaml")
 	for n := range 60 {
@@ -413,9 +419,6 @@ func testListComments(t *testing.T, g fixture) {
 func testRoles(t *testing.T, g fixture) {
 	h := g.open(t)
 	want := map[string]host.Role{"ada": host.Admin, "bob": host.Write, "cleo": host.Read, "mallory": host.None, "nobody-at-all": host.None, "": host.None}
-	if !g.hasPullRequests() {
-		want = map[string]host.Role{"ada": host.None}
-	}
 	for user, role := range want {
 		if got, err := h.Role(t.Context(), user); err != nil || got != role {
 			t.Errorf("Role(%s) = %v, want %v (error %v)", user, got, role, err)
@@ -430,10 +433,6 @@ func testRoles(t *testing.T, g fixture) {
 
 func testTeams(t *testing.T, g fixture) {
 	h := g.open(t)
-	if !g.hasPullRequests() {
-		return
-	}
-
 	members, err := h.TeamMembers(t.Context(), sre)
 	if err != nil || !slices.Equal(members, []string{"bob"}) {
 		t.Errorf("TeamMembers() = %q, %v; want bob", members, err)
@@ -455,9 +454,6 @@ func testTeams(t *testing.T, g fixture) {
 }
 
 func testReviews(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		t.Skip("plain Git has no reviews")
-	}
 	h := g.open(t)
 	number, head := g.openPullRequest(t, "bob", false, "reviewed.yaml")
 	if all, err := h.Reviews(t.Context(), number); err != nil || len(all) != 0 {
@@ -476,12 +472,6 @@ func testReviews(t *testing.T, g fixture) {
 
 func testMerged(t *testing.T, g fixture) {
 	h := g.open(t)
-	if !g.hasPullRequests() {
-		if _, err := h.Merged(t.Context(), "main", strings.Repeat("1", 40)); !errors.Is(err, host.ErrNotFound) {
-			t.Errorf("Merged() of plain Git = %v, want ErrNotFound", err)
-		}
-		return
-	}
 	before := g.mainTip(t)
 	notMerged := map[string]string{"a commit that came by itself": before, "a commit that is not there": strings.Repeat("1", 40)}
 	for _, method := range mergeMethods {
@@ -532,9 +522,6 @@ func testMerged(t *testing.T, g fixture) {
 }
 
 func testMergedDuringOutage(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		t.Skip("plain Git does not know how commits came")
-	}
 	h := g.open(t)
 	number, _ := g.openPullRequest(t, "bob", false, "storm.yaml")
 	commit := g.merge(t, number, "merge")
@@ -561,10 +548,6 @@ func tokenFile(t *testing.T, token string) string {
 }
 
 func testCorrectedStatus(t *testing.T, g fixture) {
-	if !g.hasPullRequests() {
-		return
-	}
-
 	h := g.open(t)
 	sender := newSender(t, h, t.TempDir())
 	own := newStatus(t, g, commitstatus.Success, "converged")

@@ -120,8 +120,6 @@ type forgeFixture struct {
 
 func (g *forgeFixture) faults() faultInjector { return g.proxy }
 
-func (g *forgeFixture) hasPullRequests() bool { return true }
-
 func (g *forgeFixture) pageSize() int { return 100 }
 
 func (g *forgeFixture) mainTip(*testing.T) string { return forgeTip }

@@ -145,7 +145,7 @@ func (g *giteaFixture) git(t *testing.T, dir string, args ...string) string {
 
 func (g *giteaFixture) open(t *testing.T) host.Host {
 	t.Helper()
-	h, err := host.Open(host.Config{
+	h, err := host.OpenAPI(host.Config{
 		Repository: g.proxy.URL + "/" + giteaRepository + ".git", Kind: host.Gitea, TokenFile: tokenFile(t, g.users["robot"].Token),
 	})
 	if err != nil {
@@ -157,8 +157,6 @@ func (g *giteaFixture) open(t *testing.T) host.Host {
 func (g *giteaFixture) faults() faultInjector { return g.proxy }
 
 func (g *giteaFixture) pageSize() int { return 50 } // MAX_RESPONSE_ITEMS
-
-func (g *giteaFixture) hasPullRequests() bool { return true }
 
 func (g *giteaFixture) mainTip(t *testing.T) string {
 	return g.git(t, g.clone, "rev-parse", "origin/main")

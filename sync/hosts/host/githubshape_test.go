@@ -87,7 +87,7 @@ func newFakeGitHub(t *testing.T) *fakeGitHub {
 
 func (g *fakeGitHub) open(t *testing.T) host.Host {
 	t.Helper()
-	h, err := host.Open(host.Config{Repository: g.proxy.URL + "/acme/clusters.git", Kind: host.GitHub, TokenFile: tokenFile(t, "robots-token")})
+	h, err := host.OpenAPI(host.Config{Repository: g.proxy.URL + "/acme/clusters.git", Kind: host.GitHub, TokenFile: tokenFile(t, "robots-token")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -364,7 +364,7 @@ func TestGitHubAppToleratesClockSkew(t *testing.T) {
 		g.clockLag = behind
 		file := filepath.Join(t.TempDir(), "app.pem")
 		g.rotateKey(t, file)
-		h, err := host.Open(host.Config{Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
+		h, err := host.OpenAPI(host.Config{Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -379,7 +379,7 @@ func TestGitHubAppCommentsAsItsBotUser(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "app.pem")
 	rotateKey := func() { g.rotateKey(t, file) }
 	rotateKey()
-	h, err := host.Open(host.Config{
+	h, err := host.OpenAPI(host.Config{
 		Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file},
 	})
 	if err != nil {
@@ -413,7 +413,7 @@ func TestAWorkflowsTokenUpdatesItsOwnComment(t *testing.T) {
 	t.Setenv("GITHUB_ACTIONS", "true")
 	g := newFakeGitHub(t)
 	g.logins["workflow"] = "github-actions[bot]"
-	h, err := host.Open(host.Config{Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, TokenFile: tokenFile(t, "workflow")})
+	h, err := host.OpenAPI(host.Config{Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, TokenFile: tokenFile(t, "workflow")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func openGitHubServer(t *testing.T, handler http.Handler) host.Host {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 
-	h, err := host.Open(host.Config{Repository: server.URL + "/acme/clusters.git", Kind: host.GitHub, TokenFile: tokenFile(t, "token")})
+	h, err := host.OpenAPI(host.Config{Repository: server.URL + "/acme/clusters.git", Kind: host.GitHub, TokenFile: tokenFile(t, "token")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -134,7 +134,7 @@ func newFakeGitLab(t *testing.T) *fakeGitLab {
 
 func (g *fakeGitLab) open(t *testing.T) host.Host {
 	t.Helper()
-	h, err := host.Open(host.Config{Repository: g.proxy.URL + "/acme/infra/clusters.git", Kind: host.GitLab, TokenFile: tokenFile(t, "robots-token")})
+	h, err := host.OpenAPI(host.Config{Repository: g.proxy.URL + "/acme/infra/clusters.git", Kind: host.GitLab, TokenFile: tokenFile(t, "robots-token")})
 	if err != nil {
 		t.Fatal(err)
 	}

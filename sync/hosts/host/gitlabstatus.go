@@ -185,7 +185,7 @@ func newStatusOptions(status commitstatus.Status) *gitlab.SetCommitStatusOptions
 type PipelineFinder func(ctx context.Context, pr PullRequest) (commitstatus.Pipeline, error)
 
 // NewPipelineFinder returns nil unless h is GitLab. On the other hosts, the statuses of a commit decide.
-func NewPipelineFinder(h Host) PipelineFinder {
+func NewPipelineFinder(h StatusHost) PipelineFinder {
 	repo, _ := h.(hostedRepo)
 	client, isGitLab := repo.forge.(*gitLab)
 	if !isGitLab {

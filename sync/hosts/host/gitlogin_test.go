@@ -95,7 +95,7 @@ func TestGitHubAppRenewsTokensForFetchAndPush(t *testing.T) {
 		t.Errorf("%d tokens were requested, want 1 because a token is valid for an hour", n)
 	}
 
-	api, err := host.Open(host.Config{Repository: url, Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
+	api, err := host.OpenAPI(host.Config{Repository: url, Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 // Package host reads pull requests and reviews from a Git host, and posts statuses and comments to it.
 //
-// Start with the [Host] interface, and with provider.go, which defines what a kind of host must implement. github.go,
+// Start with the interfaces [StatusHost] and [Host], and with provider.go, which defines what a kind of host must implement. github.go,
 // gitlab.go and gitea.go are the implementations, hosted.go has their shared logic, and plain.go covers Git without a host.
 // All requests go through transport.go, which bounds time and size, and maps error responses to the classes in errors.go.
 // It also obeys rate limits, and cache.go makes repeated reads conditional.
@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// Host is a repository's Git host. It is safe for concurrent use. Errors wrap one of this package's Err… values or the
-// context's error.
-type Host interface {
+// StatusHost is where a repository's commit statuses go: a [Host], or plain Git. It is safe for concurrent use. Errors wrap one of this
+// package's Err… values or the context's error.
+type StatusHost interface {
 	// String names the host in messages: "GitHub at github.com".
 	String() string
 
@@ -29,6 +29,11 @@ type Host interface {
 
 	// States returns the state that the host shows for each context of a commit. Plain Git has none.
 	States(ctx context.Context, commit string) (map[string]commitstatus.State, error)
+}
+
+// Host is a Git host with an API, which also has pull requests, users and protected branches.
+type Host interface {
+	StatusHost
 
 	// PullRequests lists the open pull requests, sorted by number. Only those into the branch have a BaseCommit. It leaves
 	// out those without a head, which cannot be merged.
@@ -75,11 +80,14 @@ type Host interface {
 	RequiresStatus(ctx context.Context, branch, status string) (bool, error)
 }
 
-// HasPullRequests reports whether h is a Git host with an API, rather than plain Git.
-func HasPullRequests(h Host) bool {
-	_, isPlain := h.(plainGit)
-	return !isPlain
+// API returns h as a [Host], or nil for plain Git.
+func API(h StatusHost) Host {
+	api, _ := h.(Host)
+	return api
 }
+
+// HasPullRequests reports whether h is a Git host with an API, rather than plain Git.
+func HasPullRequests(h StatusHost) bool { return API(h) != nil }
 
 // PullRequest is a pull request; GitLab calls it a merge request.
 type PullRequest struct {
@@ -183,8 +191,8 @@ func Locate(cfg Config) (kind Kind, path string, err error) {
 	return addr.kind, addr.path, nil
 }
 
-// Open returns the Host for cfg. It makes no request.
-func Open(cfg Config) (Host, error) {
+// Open returns the host for cfg, which may be plain Git. It makes no request.
+func Open(cfg Config) (StatusHost, error) {
 	addr, err := resolveAddress(cfg)
 	if err != nil {
 		return nil, err
@@ -203,4 +211,16 @@ func Open(cfg Config) (Host, error) {
 		return nil, fmt.Errorf("create a client for %s: %w", addr, err)
 	}
 	return hostedRepo{address: addr, forge: client}, nil
+}
+
+// OpenAPI is like [Open], but fails for plain Git.
+func OpenAPI(cfg Config) (Host, error) {
+	h, err := Open(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if !HasPullRequests(h) {
+		return nil, ErrNoPullRequests
+	}
+	return API(h), nil
 }

@@ -46,7 +46,7 @@ func FuzzAnswer(f *testing.F) {
 		}
 		current.Store(&response{text, link, next, code})
 		for _, kind := range []host.Kind{host.GitHub, host.GitLab, host.Gitea} {
-			h, err := host.Open(host.Config{Repository: server.URL + "/acme/clusters", Kind: kind, TokenFile: tokenFile(t, "robots-secret")})
+			h, err := host.OpenAPI(host.Config{Repository: server.URL + "/acme/clusters", Kind: kind, TokenFile: tokenFile(t, "robots-secret")})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -88,7 +88,7 @@ func TestUnreachableHostReturnsErrUnavailable(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
 	for _, kind := range []host.Kind{host.GitHub, host.GitLab, host.Gitea} {
-		h, err := host.Open(host.Config{Repository: server.URL + "/acme/clusters", Kind: kind, TokenFile: tokenFile(t, "x")})
+		h, err := host.OpenAPI(host.Config{Repository: server.URL + "/acme/clusters", Kind: kind, TokenFile: tokenFile(t, "x")})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,17 +11,21 @@ type Leader interface {
 	MayPost(ctx context.Context) bool
 }
 
-// WhileLeading returns a Host that drops statuses and comments once this replica has lost the leadership.
-func WhileLeading(h Host, leader Leader) Host { return leaderHost{Host: h, leader: leader} }
+// WhileLeading returns a Host that drops statuses and comments once this replica has lost the leadership. It returns nil if h is nil.
+func WhileLeading(h Host, leader Leader) Host {
+	if h == nil {
+		return nil
+	}
+	return leaderHost{Host: h, leader: leader}
+}
 
 // PosterWhileLeading is like [WhileLeading], for statuses alone. The poster supports batches if statuses are Git notes. The APIs of
 // Git hosts accept only one status at a time.
-func PosterWhileLeading(h Host, notes *commitstatus.Notes, leader Leader) commitstatus.Poster {
-	poster := leaderHost{Host: h, leader: leader}
-	if HasPullRequests(h) {
-		return poster
+func PosterWhileLeading(h StatusHost, notes *commitstatus.Notes, leader Leader) commitstatus.Poster {
+	if api := API(h); api != nil {
+		return WhileLeading(api, leader)
 	}
-	return leaderNotes{leaderHost: poster, notes: notes}
+	return leaderNotes{notes: notes, leader: leader}
 }
 
 type leaderHost struct {
@@ -44,8 +48,15 @@ func (h leaderHost) UpsertComment(ctx context.Context, number int, c StickyComme
 }
 
 type leaderNotes struct {
-	leaderHost
-	notes *commitstatus.Notes
+	notes  *commitstatus.Notes
+	leader Leader
+}
+
+func (n leaderNotes) Post(ctx context.Context, s commitstatus.Status) error {
+	if !n.leader.MayPost(ctx) {
+		return nil
+	}
+	return n.notes.Post(ctx, s)
 }
 
 func (n leaderNotes) PostAll(ctx context.Context, statuses []commitstatus.Status) error {

@@ -28,7 +28,7 @@ func (api cannedAPI) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (api cannedAPI) open(t *testing.T, kind host.Kind) host.Host {
 	t.Helper()
-	h, err := host.Open(host.Config{
+	h, err := host.OpenAPI(host.Config{
 		Repository: "https://git.example.com/acme/clusters",
 		Kind:       kind,
 		TokenFile:  tokenFile(t, "token"),

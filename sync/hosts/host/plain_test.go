@@ -1,6 +1,7 @@
 package host_test
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,13 +19,26 @@ func TestPlainGitContract(t *testing.T) {
 	tree := g.git(t, "-C", g.dir, "mktree")
 	g.tip = g.git(t, "-C", g.dir, "commit-tree", "-m", "Add a cluster", tree)
 	g.git(t, "-C", g.dir, "update-ref", "refs/heads/main", g.tip)
-	runContractTests(t, g)
+	runStatusContractTests(t, g)
+}
+
+func TestPlainGitHasNoAPI(t *testing.T) {
+	cfg := host.Config{Repository: "/srv/git/clusters.git"}
+	if _, err := host.OpenAPI(cfg); !errors.Is(err, host.ErrNotFound) {
+		t.Errorf("OpenAPI() = %v, want ErrNotFound", err)
+	}
+
+	h, err := host.Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if api := host.WithShard(host.WhileLeading(host.API(h), nil), "east"); api != nil {
+		t.Errorf("the API is %T, want nil", api)
+	}
 }
 
 // plainGitFixture is a bare repository in a local folder.
 type plainGitFixture struct {
-	fixture // nil; hasPullRequests returns false, so the missing methods are never called
-
 	dir, tip string
 }
 
@@ -40,7 +54,7 @@ func (g *plainGitFixture) git(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func (g *plainGitFixture) open(t *testing.T) host.Host {
+func (g *plainGitFixture) openStatuses(t *testing.T) host.StatusHost {
 	t.Helper()
 	repo, err := gitrepo.Open(gitrepo.Config{URL: g.dir, Dir: t.TempDir()})
 	if err != nil {
@@ -52,8 +66,6 @@ func (g *plainGitFixture) open(t *testing.T) host.Host {
 	}
 	return h
 }
-
-func (g *plainGitFixture) hasPullRequests() bool { return false }
 
 func (g *plainGitFixture) mainTip(*testing.T) string { return g.tip }
 

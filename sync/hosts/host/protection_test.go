@@ -78,7 +78,7 @@ func TestRequiresStatus(t *testing.T) {
 				io.WriteString(w, body)
 			}))
 			defer server.Close()
-			h, err := host.Open(host.Config{Repository: server.URL + "/acme/clusters.git", Kind: c.kind, TokenFile: tokenFile(t, "token")})
+			h, err := host.OpenAPI(host.Config{Repository: server.URL + "/acme/clusters.git", Kind: c.kind, TokenFile: tokenFile(t, "token")})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -31,9 +31,9 @@ type shardHost struct {
 	shard string
 }
 
-// WithShard returns a Host that sees and writes only the comments of a shard. It returns h if shard is empty.
+// WithShard returns a Host that sees and writes only the comments of a shard. It returns h if that is nil, or if shard is empty.
 func WithShard(h Host, shard string) Host {
-	if shard == "" {
+	if h == nil || shard == "" {
 		return h
 	}
 	return shardHost{Host: h, shard: shard}
