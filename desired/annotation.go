@@ -334,7 +334,7 @@ func checkLabels(source kopsspec.Source, labels map[string]string, r *report) {
 	}
 }
 
-// checkAnnotations reports the annotations of one document that are unknown or have an invalid value. Misspelt ones
+// checkAnnotations reports the annotations of one document that are unknown or have an invalid value. Misspelled ones
 // have already been reported and corrected; see [decodeFiles].
 func checkAnnotations(m manifest, source kopsspec.Source, annotations map[string]string, known map[string]annotation, r *report) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
@@ -359,7 +359,7 @@ func annotationPath(name string) string {
 }
 
 // unknownAnnotationMessage returns the error message for an unknown annotation. Unknown annotations are errors, because a
-// misspelt one would silently leave its policy unset.
+// misspelled one would silently leave its policy unset.
 func unknownAnnotationMessage(name string, known map[string]annotation) string {
 	if _, isClusterAnnotation := clusterAnnotations[name]; isClusterAnnotation {
 		return "it belongs on the Cluster; move it there"

@@ -11,12 +11,12 @@ import (
 	"github.com/quorate/quorate/internal/lists"
 )
 
-// maxCorrectionRounds limits how often the files are decoded again. A misspelt key hides those below it until the next round.
+// maxCorrectionRounds limits how often the files are decoded again. A misspelled key hides those below it until the next round.
 const maxCorrectionRounds = 3
 
 // decodeFiles decodes the files, and checks their fields unless schemaOf is nil.
 //
-// A misspelt key is an error, and is then read as the key that was meant. Every later check therefore sees what the author
+// A misspelled key is an error, and is then read as the key that was meant. Every later check therefore sees what the author
 // intended: none reports that the key is missing, and all still find the problems that have another cause.
 func decodeFiles(files []File, schemaOf SchemaFunc) (kopsspec.Documents, []Problem) {
 	var corrected []Problem
@@ -26,7 +26,7 @@ func decodeFiles(files []File, schemaOf SchemaFunc) (kopsspec.Documents, []Probl
 		docs, problems := decodeOnce(files, corrections, schemaOf)
 
 		// Labels and annotations are corrected before fields, because they select the kops version whose fields count.
-		misspellings := findMisspeltMetadata(docs)
+		misspellings := findMisspelledMetadata(docs)
 		problems = append(problems, misspellings...)
 		if len(misspellings) == 0 {
 			misspellings = slices.DeleteFunc(slices.Clone(problems), func(p Problem) bool { return p.Meant == "" })
@@ -63,25 +63,25 @@ func decodeOnce(files []File, corrections kopsspec.Corrections, schemaOf SchemaF
 	return docs, r.problems
 }
 
-// findMisspeltMetadata returns an error for each misspelling of the cluster label or of one of Quorate's annotations. kops's schema
+// findMisspelledMetadata returns an error for each misspelling of the cluster label or of one of Quorate's annotations. kops's schema
 // cannot find them, because it allows any key there.
-func findMisspeltMetadata(docs kopsspec.Documents) []Problem {
+func findMisspelledMetadata(docs kopsspec.Documents) []Problem {
 	var problems []Problem
 	for _, cluster := range docs.Clusters {
-		problems = append(problems, findMisspeltAnnotations(cluster.Source, cluster.Metadata, clusterAnnotations)...)
+		problems = append(problems, findMisspelledAnnotations(cluster.Source, cluster.Metadata, clusterAnnotations)...)
 	}
 	for _, group := range docs.InstanceGroups {
-		problems = append(problems, findMisspeltAnnotations(group.Source, group.Metadata, groupAnnotations)...)
-		problems = append(problems, findMisspeltClusterLabel(group.Source, group.Metadata)...)
+		problems = append(problems, findMisspelledAnnotations(group.Source, group.Metadata, groupAnnotations)...)
+		problems = append(problems, findMisspelledClusterLabel(group.Source, group.Metadata)...)
 	}
 	for _, key := range docs.SSHCredentials {
-		problems = append(problems, findMisspeltClusterLabel(key.Source, key.Metadata)...)
+		problems = append(problems, findMisspelledClusterLabel(key.Source, key.Metadata)...)
 	}
 	return problems
 }
 
-// findMisspeltClusterLabel returns an error for each label that resembles the cluster label, if that is missing.
-func findMisspeltClusterLabel(source kopsspec.Source, metadata kopsspec.Metadata) []Problem {
+// findMisspelledClusterLabel returns an error for each label that resembles the cluster label, if that is missing.
+func findMisspelledClusterLabel(source kopsspec.Source, metadata kopsspec.Metadata) []Problem {
 	const message = "kops does not know this label; did you mean " + kopsspec.ClusterLabel + "?"
 	if _, hasLabel := metadata.Labels[kopsspec.ClusterLabel]; hasLabel {
 		return nil
@@ -90,34 +90,34 @@ func findMisspeltClusterLabel(source kopsspec.Source, metadata kopsspec.Metadata
 	var problems []Problem
 	for name := range metadata.Labels {
 		if kopsspec.IsTypo(name, kopsspec.ClusterLabel) {
-			problems = append(problems, source.MisspeltMetadata("labels", name, kopsspec.ClusterLabel, message))
+			problems = append(problems, source.MisspelledMetadata("labels", name, kopsspec.ClusterLabel, message))
 		}
 	}
 	return problems
 }
 
-// findMisspeltAnnotations returns an error for each annotation whose prefix or name resembles that of a known one.
-func findMisspeltAnnotations(source kopsspec.Source, metadata kopsspec.Metadata, known map[string]annotation) []Problem {
+// findMisspelledAnnotations returns an error for each annotation whose prefix or name resembles that of a known one.
+func findMisspelledAnnotations(source kopsspec.Source, metadata kopsspec.Metadata, known map[string]annotation) []Problem {
 	var problems []Problem
 	add := func(name, meant, mistake string) {
-		problems = append(problems, source.MisspeltMetadata("annotations", name, meant, mistake+"; did you mean "+meant+"?"))
+		problems = append(problems, source.MisspelledMetadata("annotations", name, meant, mistake+"; did you mean "+meant+"?"))
 	}
 
 	for name := range metadata.Annotations {
 		if shortName, hasPrefix := strings.CutPrefix(name, annotationPrefix); hasPrefix {
-			if meant, isMisspelt := correctMisspeltName(shortName, known); isMisspelt {
+			if meant, isMisspelled := correctMisspelledName(shortName, known); isMisspelled {
 				add(name, meant, "there is no such annotation")
 			}
-		} else if meant, isMisspelt := correctMisspeltPrefix(name, known); isMisspelt {
+		} else if meant, isMisspelled := correctMisspelledPrefix(name, known); isMisspelled {
 			add(name, meant, "Quorate ignores this prefix")
 		}
 	}
 	return problems
 }
 
-// correctMisspeltName returns the full name of the known annotation that a name without the prefix resembles. An annotation of
-// the Cluster on an InstanceGroup is not misspelt: annotationRule says where it belongs.
-func correctMisspeltName(name string, known map[string]annotation) (corrected string, isMisspelt bool) {
+// correctMisspelledName returns the full name of the known annotation that a name without the prefix resembles. An annotation of
+// the Cluster on an InstanceGroup is not misspelled: annotationRule says where it belongs.
+func correctMisspelledName(name string, known map[string]annotation) (corrected string, isMisspelled bool) {
 	_, isKnown := known[name]
 	_, isForCluster := clusterAnnotations[name]
 	if isKnown || isForCluster {
@@ -131,9 +131,9 @@ func correctMisspeltName(name string, known map[string]annotation) (corrected st
 	return annotationPrefix + suggestion, true
 }
 
-// correctMisspeltPrefix detects a known annotation under a wrong prefix, such as quorate.io or qourate.dev, and returns its
+// correctMisspelledPrefix detects a known annotation under a wrong prefix, such as quorate.io or qourate.dev, and returns its
 // correct name. It also detects "confirm" without any prefix.
-func correctMisspeltPrefix(name string, known map[string]annotation) (corrected string, isMisspelt bool) {
+func correctMisspelledPrefix(name string, known map[string]annotation) (corrected string, isMisspelled bool) {
 	if name == confirmAnnotation {
 		return confirm.Annotation, true
 	}

@@ -45,7 +45,7 @@ func stoppedManifest(t *testing.T) string {
 	})
 }
 
-func TestMisspeltKeyGivesOneError(t *testing.T) {
+func TestMisspelledKeyGivesOneError(t *testing.T) {
 	good := stoppedManifest(t)
 	schemaOf := schemaOfManifest(t, good)
 	if _, problems := BuildChecked("", []File{{"k.yaml", []byte(good)}}, schemaOf, nil); len(problems) > 0 {
@@ -101,7 +101,7 @@ func TestMisspeltKeyGivesOneError(t *testing.T) {
 	}
 }
 
-func TestMisspeltKeysHideNoOtherProblem(t *testing.T) {
+func TestMisspelledKeysHideNoOtherProblem(t *testing.T) {
 	good := stoppedManifest(t)
 	manifest := applyEdits(t, good, []edit{
 		{"allow-downtime", "alow-downtime"},
@@ -150,7 +150,7 @@ func TestKopsValidatesWhatTheAuthorMeant(t *testing.T) {
 	}
 }
 
-func TestMisspeltKeyInAnyFileRefusesTheCluster(t *testing.T) {
+func TestMisspelledKeyInAnyFileRefusesTheCluster(t *testing.T) {
 	good := stoppedManifest(t)
 	documents := strings.SplitAfter(good, "\n---\n")
 	for broken := range documents {
@@ -163,12 +163,12 @@ func TestMisspeltKeyInAnyFileRefusesTheCluster(t *testing.T) {
 		}
 
 		if clusters, _ := BuildChecked("", files, schemaOfManifest(t, good), nil); len(clusters) > 0 {
-			t.Errorf("the cluster was built in spite of a misspelt key in document %d", broken)
+			t.Errorf("the cluster was built in spite of a misspelled key in document %d", broken)
 		}
 	}
 }
 
-func TestFieldsAreJudgedByTheKopsOfAMisspeltAnnotation(t *testing.T) {
+func TestFieldsAreJudgedByTheKopsOfAMisspelledAnnotation(t *testing.T) {
 	old := applyEdits(t, stoppedManifest(t), []edit{{"annotations: {", "annotations: {quorate.dev/kops-version: 1.37.0, "}})
 	newer := applyEdits(t, old, []edit{{"  networkCIDR:", "  networkCIDRs: []\n  networkCIDR:"}})
 	schemaOf := func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
@@ -185,7 +185,7 @@ func TestFieldsAreJudgedByTheKopsOfAMisspeltAnnotation(t *testing.T) {
 	}
 }
 
-func TestMisspeltAnnotationIsFoundWithoutKops(t *testing.T) {
+func TestMisspelledAnnotationIsFoundWithoutKops(t *testing.T) {
 	manifest := applyEdits(t, stoppedManifest(t), []edit{{"annotations: {", `annotations: {quorate.dev/prunes: "true", `}})
 	_, problems := Build([]File{{"k.yaml", []byte(manifest)}})
 

@@ -16,7 +16,7 @@ type manifest struct {
 	sshKeys []kopsspec.SSHCredential
 	addons  []kopsspec.Object
 	region  string
-	// hasDecodeErrors is set if the file of one of the kops documents could not be fully decoded, or has a misspelt key. The
+	// hasDecodeErrors is set if the file of one of the kops documents could not be fully decoded, or has a misspelled key. The
 	// manifest is still validated, but [Build] does not return the cluster.
 	hasDecodeErrors bool
 }

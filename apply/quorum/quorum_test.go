@@ -177,7 +177,7 @@ func TestSecondZoneWaitsEvenIfAMajorityWouldRemain(t *testing.T) {
 }
 
 // This test justifies the symmetries that enumerate_test.go relies on, so it uses none of them. It takes every list in every
-// order, and compares it with its neighbours. A neighbour differs by one swap: of two members, two member names, or two zones.
+// order, and compares it with its neighbors. A neighbor differs by one swap: of two members, two member names, or two zones.
 // Swaps generate all permutations.
 func TestNamesAndOrderChangeNothing(t *testing.T) {
 	t.Parallel()
@@ -188,7 +188,7 @@ func TestNamesAndOrderChangeNothing(t *testing.T) {
 				c := topology.EtcdCluster{Name: "main", Members: members, InProgress: inProgress}
 				for o := range candidates(members, out) {
 					q := newNamedInput(c, o)
-					wantSameAnswers(t, q, neighbours(q))
+					wantSameAnswers(t, q, neighbors(q))
 				}
 			}
 		}
@@ -225,7 +225,7 @@ func newNamedInput(c topology.EtcdCluster, out []bool) namedInput {
 	return a
 }
 
-func neighbours(a namedInput) []namedInput {
+func neighbors(a namedInput) []namedInput {
 	var all []namedInput
 	for i := range a.Members[min(1, len(a.Members)):] {
 		reordered, names := a, a

@@ -283,7 +283,7 @@ func (t *pauseTarget) configureCommand(
 }
 
 // locateCluster finds and opens the cluster's state store. It fails unless the cluster is in a manifest or in the state store,
-// so that pausing a misspelt name does not appear to succeed.
+// so that pausing a misspelled name does not appear to succeed.
 func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCluster, error) {
 	manifest, configBase, err := t.findConfigBase(ctx, name)
 	if err != nil {

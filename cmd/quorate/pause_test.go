@@ -133,7 +133,7 @@ func TestPauseFindsItsClusterOrChangesNothing(t *testing.T) {
 			want:  `^there is no cluster smal.example.com in s3://state.example.com`,
 			fails: true,
 		},
-		"a misspelt state store": {
+		"a misspelled state store": {
 			args:  "pause small.example.com --reason sale --state-store s3://stat.example.com",
 			want:  `stat\.example\.com`,
 			fails: true,
@@ -174,7 +174,7 @@ func TestResumeSaysWhetherTheClusterContinues(t *testing.T) {
 			args: "resume small.example.com",
 			want: `^small.example.com was not paused`,
 		},
-		"a misspelt name": {
+		"a misspelled name": {
 			args:   "resume smal.example.com --state-store s3://state.example.com",
 			want:   `^there is no cluster smal.example.com`,
 			fails:  true,

@@ -7,8 +7,8 @@
 // kops sees only names, and only those of letters, digits, dashes and underscores. One check runs it at most eight times, so
 // manifests with thousands of different fields are refused. Suggestions are the names in the binary's json tags that kops
 // confirms at that place; a wrapper script has no tags, so only fields that were probed before are suggested. A misplaced key is
-// searched in the enclosing and neighbouring sections, in kubelet, and in the other kind of document. A wider search would refuse
-// obsolete fields with common names, such as enabled. A misspelt key is reported and then read as the suggested one, so that no
+// searched in the enclosing and neighboring sections, in kubelet, and in the other kind of document. A wider search would refuse
+// obsolete fields with common names, such as enabled. A misspelled key is reported and then read as the suggested one, so that no
 // consequence of the typo is reported.
 //
 // Manifests are checked when they are read, by the kops of the annotation or the default one, and again by the kops that renders

@@ -150,7 +150,7 @@ func TestTooManyFieldsAreRefusedWithoutRunningKops(t *testing.T) {
 	}
 }
 
-func TestABuildReportsEachMistakeOnceAndTheMisspeltFieldFirst(t *testing.T) {
+func TestABuildReportsEachMistakeOnceAndTheMisspelledFieldFirst(t *testing.T) {
 	files := []desired.File{{Name: "cluster.yaml", Data: []byte(clusterHeader + "  subnest: []\n  networkCIDR: 5\n")}}
 	_, problems := desired.BuildChecked("", files, newSchemaFunc(t, findBinary(t), ""), nil)
 	if got := desired.SummarizeProblems(problems).Whole; !strings.Contains(got, `did you mean "subnets"`) || strings.Count(fmt.Sprint(problems), "expected a string") != 1 {

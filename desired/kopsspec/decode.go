@@ -36,7 +36,7 @@ func Decode(file string, data []byte) (Documents, []Problem) {
 	return DecodeCorrected(file, data, nil)
 }
 
-// DecodeCorrected is like [Decode], but reads each misspelt key that the corrections list as the key that was meant. The documents
+// DecodeCorrected is like [Decode], but reads each misspelled key that the corrections list as the key that was meant. The documents
 // serve only to find further problems. They must never be applied, because the file says something else.
 func DecodeCorrected(file string, data []byte, corrections Corrections) (Documents, []Problem) {
 	data = Text(data)
@@ -150,7 +150,7 @@ func (d *decoder) readKind(v *value) (string, bool) {
 		return "", false
 	}
 
-	if d.reportMisspeltTypeKeys(v) {
+	if d.reportMisspelledTypeKeys(v) {
 		return "", false
 	}
 
@@ -182,7 +182,7 @@ func isKopsAPIVersion(version string) bool {
 }
 
 // checkForeignDocument reports whether a document outside kops's API group may be treated as an addon, and adds an error if
-// not. It rejects documents without a clear type, Quorate's own files, and kops documents that are misspelt or inside a List.
+// not. It rejects documents without a clear type, Quorate's own files, and kops documents that are misspelled or inside a List.
 // If an instance group were mistaken for an addon, Quorate would delete the group.
 func (d *decoder) checkForeignDocument(v, version, kind *value) bool {
 	for _, f := range v.fields {

@@ -26,7 +26,7 @@ type Identity struct {
 }
 
 // Identify lists the documents of a file that are meant for kops. Unlike [Decode], it also recognizes documents that have
-// syntax errors, a misspelt apiVersion or kind, or an encoding that YAML does not allow.
+// syntax errors, a misspelled apiVersion or kind, or an encoding that YAML does not allow.
 func Identify(data []byte) []Identity {
 	var found []Identity
 	for c := range splitDocuments(salvageText(data)) {

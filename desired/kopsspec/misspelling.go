@@ -9,10 +9,10 @@ import (
 	"github.com/agext/levenshtein"
 )
 
-// Corrections maps the position of each misspelt key to the key that was meant; see [Problem.Meant].
+// Corrections maps the position of each misspelled key to the key that was meant; see [Problem.Meant].
 type Corrections map[Position]string
 
-// correctKeys applies d.corrections to v and to the values inside it. If a mapping has the key that was meant too, the misspelt
+// correctKeys applies d.corrections to v and to the values inside it. If a mapping has the key that was meant too, the misspelled
 // one is dropped.
 func (d *decoder) correctKeys(v *value) {
 	if len(d.corrections) == 0 {
@@ -30,7 +30,7 @@ func (d *decoder) correctKeys(v *value) {
 
 	var corrected []field
 	for _, entry := range v.fields {
-		if meant, isMisspelt := d.corrections[d.positionOfKey(entry)]; isMisspelt {
+		if meant, isMisspelled := d.corrections[d.positionOfKey(entry)]; isMisspelled {
 			if present[meant] {
 				continue
 			}
@@ -48,9 +48,9 @@ func (d *decoder) positionOfKey(entry field) Position {
 	return Position{File: d.file, Line: entry.line, Column: entry.column}
 }
 
-// reportMisspeltTypeKeys adds an error if a kops document has misspelt the key apiVersion or kind, and reports whether it has. No
+// reportMisspelledTypeKeys adds an error if a kops document has misspelled the key apiVersion or kind, and reports whether it has. No
 // schema can find these two, because they select the schema.
-func (d *decoder) reportMisspeltTypeKeys(root *value) bool {
+func (d *decoder) reportMisspelledTypeKeys(root *value) bool {
 	version, hasVersion := root.findSimilar("apiVersion")
 	kind, hasKind := root.findSimilar("kind")
 	if !hasVersion || !hasKind || !isKopsAPIVersion(version.value.text) {
@@ -86,8 +86,8 @@ func mayMean(written, meant string) bool {
 	return isSimilar
 }
 
-// MisspeltMetadata returns the error for a misspelt key in a section of the document's metadata: "labels" or "annotations".
-func (s Source) MisspeltMetadata(section, key, meant, message string) Problem {
+// MisspelledMetadata returns the error for a misspelled key in a section of the document's metadata: "labels" or "annotations".
+func (s Source) MisspelledMetadata(section, key, meant, message string) Problem {
 	at := s.start
 	for _, entry := range s.root.lookup("metadata", section).fields {
 		if entry.key == key {

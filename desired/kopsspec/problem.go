@@ -36,7 +36,7 @@ type Problem struct {
 	PastLimit bool `json:"-"`
 	// UnknownField says that the problem is a field that does not exist. Another version of kops may have it.
 	UnknownField bool `json:"-"`
-	// Meant is set if the problem is a misspelt key. It is the key that the message suggests; see [DecodeCorrected].
+	// Meant is set if the problem is a misspelled key. It is the key that the message suggests; see [DecodeCorrected].
 	Meant string `json:"-"`
 }
 

@@ -87,7 +87,7 @@ func (r *digestResolver) resolve(ctx context.Context, image string) Pin {
 
 	pin := fetchDigest(ctx, r.transport, r.hosts, image)
 
-	// A cancelled lookup says nothing about the image.
+	// A canceled lookup says nothing about the image.
 	if ctx.Err() == nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()

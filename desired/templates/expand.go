@@ -89,7 +89,7 @@ func (e *Expander) runWithBackoff(ctx context.Context, key string, binary kopsbi
 
 	expanded, err := runKops(ctx, binary, in)
 	if err != nil {
-		// A cancelled run says nothing about the templates, so it does not delay the next one.
+		// A canceled run says nothing about the templates, so it does not delay the next one.
 		if ctx.Err() == nil {
 			backoff := retryFactor * time.Since(start)
 			e.recordFailure(key, failure{err: err, retryAt: time.Now().Add(backoff)})

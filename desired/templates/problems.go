@@ -75,7 +75,7 @@ var missingValue = regexp.MustCompile(`map has no entry for key "([^"]+)"`)
 const maxSimilarKeys = 20
 
 // similarValueHint returns the end of the message about a missing value, if the values have a similar key that no template
-// mentions. It returns "" otherwise. Either of the two may be the misspelt one, so the hint does not say which.
+// mentions. It returns "" otherwise. Either of the two may be the misspelled one, so the hint does not say which.
 func (in Input) similarValueHint(message string) string {
 	match := missingValue.FindStringSubmatch(message)
 	if match == nil {

@@ -65,7 +65,7 @@ func TestExpansionIsCachedByInputAndKopsBinary(t *testing.T) {
 	}
 }
 
-func TestMisspeltValueGivesOneErrorThatNamesItsLine(t *testing.T) {
+func TestMisspelledValueGivesOneErrorThatNamesItsLine(t *testing.T) {
 	binary := kopsbin.Binary{Path: testprocess.Kops(t), Digest: "one"}
 	e := Expander{Cache: &durable.Cache{Dir: t.TempDir()}, Find: func(context.Context, string) (kopsbin.Binary, error) { return binary, nil }}
 	_, problems, err := e.Expand(t.Context(), Input{

@@ -45,7 +45,7 @@ func buildPlan(in diff.Input) diff.Plan {
 	}
 
 	prune.MarkRevocations(&plan, in.Want, in.Instances)
-	explainCancelledTeardown(&plan, in.Have)
+	explainCanceledTeardown(&plan, in.Have)
 	plan.DescribeUserDataChanges(in.Want, in.Have)
 	plan.SortChanges()
 
@@ -245,7 +245,7 @@ func noteNewNodeRoles(plan *diff.Plan, want, have topology.Topology) {
 
 // explainCancelledTeardown adds a message to the changes of etcd volumes if a volume's tag shows that Quorate had started to
 // delete the cluster, which the manifests now keep. The message tells the user what happens to the data.
-func explainCancelledTeardown(plan *diff.Plan, have topology.Topology) {
+func explainCanceledTeardown(plan *diff.Plan, have topology.Topology) {
 	teardownStarted := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool {
 		return v.Tags[topology.TagRetired] != ""
 	})

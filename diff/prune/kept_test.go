@@ -123,7 +123,7 @@ func TestARemovedRouteIsListed(t *testing.T) {
 func TestARemovedLabelIsListedIfItsTagStays(t *testing.T) {
 	const owned = topology.Owned
 	tags := topology.Tags{"team": "web"}
-	labelled := topology.StoreFile{Path: "config", Content: "{apiVersion: kops, kind: Cluster, spec: {cloudLabels: {team: web}}}"}
+	labeled := topology.StoreFile{Path: "config", Content: "{apiVersion: kops, kind: Cluster, spec: {cloudLabels: {team: web}}}"}
 	plain := topology.StoreFile{Path: "config", Content: "{apiVersion: kops, kind: Cluster, spec: {}}"}
 
 	for name, c := range map[string]struct {
@@ -141,7 +141,7 @@ func TestARemovedLabelIsListedIfItsTagStays(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, plain, c.want), difftest.NewTopology(t, labelled, c.have), nil)
+			plan := planner.Between(diff.Policy{}, difftest.NewTopology(t, plain, c.want), difftest.NewTopology(t, labeled, c.have), nil)
 
 			if len(plan.Kept) != c.kept {
 				t.Errorf("kept = %+v, want %d", plan.Kept, c.kept)

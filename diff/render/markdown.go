@@ -70,7 +70,7 @@ func foldSection(title, body string) string {
 	return fmt.Sprintf("\n<details><summary>%s</summary>\n\n%s\n</details>\n", title, body)
 }
 
-// markdownSettings formats the changed settings as a diff code block, which Git hosts colour. Every line has a prefix, so that
+// markdownSettings formats the changed settings as a diff code block, which Git hosts color. Every line has a prefix, so that
 // no value can close the block.
 func markdownSettings(settings []diff.Setting) string {
 	describeEdit := func(s diff.Setting) string { return fmt.Sprintf("%t %q %q %q", s.Group == "", s.Path, s.Have, s.Want) }

@@ -22,10 +22,10 @@ var effectSymbols = map[diff.Effect]string{
 	diff.Forbid:  "✗",
 }
 
-// A Painter colours text according to what a change does, such as create or delete. [Plain] is the one for output without colour.
+// A Painter colors text according to what a change does, such as create or delete. [Plain] is the one for output without color.
 type Painter func(effect diff.Effect, text string) string
 
-// Plain is a [Painter] that adds no colour.
+// Plain is a [Painter] that adds no color.
 func Plain(_ diff.Effect, text string) string { return text }
 
 // Text writes the plan for a terminal. It writes an overview table, and then one line for each change in apply order. Below each

@@ -1,6 +1,6 @@
 // Package image builds the container image of quorate.
 //
-// It needs no Docker daemon and no base image. The image contains only the static binaries, their licence notices, and the few
+// It needs no Docker daemon and no base image. The image contains only the static binaries, their license notices, and the few
 // files that a program needs on an empty root file system.
 //
 // Start with [Build], which assembles an image from binaries. The Makefile builds the binaries, and root.go lists the other files.

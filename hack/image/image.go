@@ -20,7 +20,7 @@ const (
 	// Program is the entry point. Kops is the default version of kops, which Program finds in its own directory.
 	Program = "/quorate"
 	Kops    = "/kops"
-	// Licenses is the directory with the licence notices of everything that is linked into the programs.
+	// Licenses is the directory with the license notices of everything that is linked into the programs.
 	Licenses = "/usr/share/doc/quorate/licenses"
 	// State is the directory that must outlive the container. It is also the user's home directory.
 	State = "/var/lib/quorate"

@@ -10,17 +10,17 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// A behaviour is how one member responds in the two probe rounds. The expected report is computed from the flags alone: in which
+// A behavior is how one member responds in the two probe rounds. The expected report is computed from the flags alone: in which
 // rounds the member follows the real leader, whether it is healthy, and whether it is unresponsive, which the prober's own
 // network path could cause.
-type behaviour struct {
+type behavior struct {
 	name                  string
 	rounds                [2]func(*memberStatus)
 	follows               [2]bool
 	healthy, unresponsive bool
 }
 
-var behaviours = []behaviour{
+var behaviors = []behavior{
 	{name: "healthy", follows: [2]bool{true, true}, healthy: true},
 	{name: "wakes up", rounds: [2]func(*memberStatus){refuseConnection, nil}, follows: [2]bool{false, true}, unresponsive: true},
 	{name: "falls silent", rounds: [2]func(*memberStatus){nil, refuseConnection}, follows: [2]bool{true, false}, unresponsive: true},
@@ -28,8 +28,8 @@ var behaviours = []behaviour{
 	{name: "stuck", rounds: [2]func(*memberStatus){stopApplying, stopApplying}, follows: [2]bool{true, true}},
 }
 
-// simulateRounds returns a cluster whose members have the given behaviours, and their responses in both rounds.
-func simulateRounds(members []behaviour) (etcdstatus.Cluster, [2]round) {
+// simulateRounds returns a cluster whose members have the given behaviors, and their responses in both rounds.
+func simulateRounds(members []behavior) (etcdstatus.Cluster, [2]round) {
 	c, rounds := etcdstatus.Cluster{Name: "main"}, [2]round{{}, {}}
 	var list []memberEntry
 	for i, b := range members {
@@ -50,14 +50,14 @@ func simulateRounds(members []behaviour) (etcdstatus.Cluster, [2]round) {
 }
 
 // hasMajority reports whether more than half of the members follow the leader in round n.
-func hasMajority(members []behaviour, n int) bool {
-	others := slices.DeleteFunc(slices.Clone(members), func(b behaviour) bool { return b.follows[n] })
+func hasMajority(members []behavior, n int) bool {
+	others := slices.DeleteFunc(slices.Clone(members), func(b behavior) bool { return b.follows[n] })
 	return len(members)-len(others) > len(others)
 }
 
 func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing.T) {
-	var try func([]behaviour)
-	try = func(members []behaviour) {
+	var try func([]behavior)
+	try = func(members []behavior) {
 		c, rounds := simulateRounds(members)
 		r := buildReport(c, rounds[0], rounds[1], alarms{})
 		known := hasMajority(members, 0) && hasMajority(members, 1)
@@ -76,7 +76,7 @@ func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing
 				t.Fatalf("%v: want %q to be %s; unresponsive %t, reason %q", r.Members, m.Name, want, r.Unresponsive[m.Name], r.Reasons[m.Name])
 			}
 		}
-		for _, b := range behaviours {
+		for _, b := range behaviors {
 			if len(members) < 5 {
 				try(append(slices.Clone(members), b))
 			}
@@ -86,7 +86,7 @@ func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing
 }
 
 func TestALearnerDoesNotCountTowardsTheMajority(t *testing.T) {
-	c, rounds := simulateRounds([]behaviour{behaviours[0], behaviours[2], behaviours[0]})
+	c, rounds := simulateRounds([]behavior{behaviors[0], behaviors[2], behaviors[0]})
 	learner := c.Members[2].Name
 	rounds[0][learner].members[2].learner = true // all responses share the member list
 	for n := range rounds {

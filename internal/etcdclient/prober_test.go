@@ -392,7 +392,7 @@ func TestPanicDuringAProbeMakesTheMemberUnknown(t *testing.T) {
 	}
 }
 
-func TestCancelledObservationReportsAllMembersUnknown(t *testing.T) {
+func TestCanceledObservationReportsAllMembersUnknown(t *testing.T) {
 	t.Parallel()
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	ctx, cancel := context.WithCancel(t.Context())

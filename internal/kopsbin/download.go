@@ -77,7 +77,7 @@ func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, er
 		_ = os.Remove(path)
 		err = fmt.Errorf("the download failed: %w", err)
 
-		// A cancelled download says nothing about the mirror, so it does not delay the next attempt.
+		// A canceled download says nothing about the mirror, so it does not delay the next attempt.
 		if ctx.Err() == nil {
 			last.err = err
 			last.failedAt = time.Now()

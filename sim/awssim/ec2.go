@@ -7,7 +7,7 @@ import (
 
 // ec2Operations lists the simulated EC2 operations, grouped by resource kind.
 var ec2Operations = map[string]operation{
-	// account, region, catalogues
+	// account, region, catalogs
 	"DescribeAccountAttributes":          reads((*world).describeAccountAttributes),
 	"DescribeAvailabilityZones":          reads((*world).describeZones),
 	"DescribeRegions":                    reads((*world).describeRegions),

@@ -174,7 +174,7 @@ func (m *mixedInstances) check() error {
 func (m *mixedInstances) wantsSpot(g *scalingGroup) bool {
 	base := min(m.Distribution.OnDemandBase, g.Desired)
 	above := (g.Desired - base) * m.Distribution.OnDemandPercent
-	wanted := base + (above+99)/100 // AWS rounds up in favour of on-demand
+	wanted := base + (above+99)/100 // AWS rounds up in favor of on-demand
 	for _, i := range g.Instances {
 		if i.countsTowardCapacity() && !i.Spot {
 			wanted--

@@ -55,7 +55,7 @@ type Region struct {
 	accounts callCounter
 	limits   rateLimits
 
-	mu          sync.Mutex // guards the fields below, and serialises operations
+	mu          sync.Mutex // guards the fields below, and serializes operations
 	world       *world
 	closed      bool
 	intercept   Intercept

@@ -89,7 +89,7 @@ func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 }
 
 // Without the state store, every manifest that relies on it would be reported as invalid too.
-func TestAMisspeltKeyGivesOneErrorAndKeepsTheStateStore(t *testing.T) {
+func TestAMisspelledKeyGivesOneErrorAndKeepsTheStateStore(t *testing.T) {
 	for _, c := range []struct{ key, typo, want string }{
 		{"kind:", "knd:", `quorate.yaml:2:1: knd: Quorate has no field "knd" here; did you mean "kind"?`},
 		{"- name: dev", "- nme: dev", `quorate.yaml:4:3: environments[0].nme: Quorate has no field "nme" here; did you mean "name"?`},

@@ -39,7 +39,7 @@ func TestOnlyAResumeEndsAPauseThatWasSeen(t *testing.T) {
 		"empty":            `{}`,
 		"truncated":        `{"pause":`,
 		"only its version": `{"formatVersion":1}`,
-		"a misspelt key":   `{"formatVersion":1,"paused":{"reason":"incident"}}`,
+		"a misspelled key": `{"formatVersion":1,"paused":{"reason":"incident"}}`,
 		"an older version": "older",
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -87,7 +87,7 @@ func checkCluster(input *templates.Input, files []desired.File, reported []desir
 		return nil
 	}
 
-	// A misspelt key that hides the Cluster's name has its own error, which already blocks the unit.
+	// A misspelled key that hides the Cluster's name has its own error, which already blocks the unit.
 	hasName := slices.ContainsFunc(names, func(name string) bool { return name != "" })
 	if !hasName && slices.ContainsFunc(reported, misspellsIdentity) {
 		return nil

@@ -80,13 +80,13 @@ func TestOneClustersTemplatesCannotChangeAnother(t *testing.T) {
 	}
 }
 
-func TestAMisspeltKindKeyInATemplateGivesOneError(t *testing.T) {
+func TestAMisspelledKindKeyInATemplateGivesOneError(t *testing.T) {
 	template := strings.ReplaceAll(string(examples.HA), "ha.example.com", "{{ .clusterName }}")
 	template = strings.Replace(template, "kind: Cluster", "kindd: Cluster", 1)
 
 	dev := readTemplated(t, substituteName, files{"clusters/templates/cluster.yaml": template})["clusters/dev"]
 	if got := dev.Errors(); len(got) != 1 || got[0].Meant != "kind" {
-		t.Errorf("errors = %v, want only the one for the misspelt key", got)
+		t.Errorf("errors = %v, want only the one for the misspelled key", got)
 	}
 }
 
