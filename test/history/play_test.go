@@ -41,7 +41,7 @@ func play(t *testing.T, h history, stopsAt func(finding) bool) (result outcome) 
 		p.act(func() {
 			result = outcome{
 				findings: slices.Clone(p.checker.findings),
-				trace:    strings.Join(p.trace, "\n"),
+				trace:    strings.Join(p.trace, "\n") + p.traceOutputs(),
 				reached:  maps.Clone(p.checker.reached),
 			}
 		})
