@@ -69,8 +69,6 @@ type managedCluster struct {
 	startedPriority queue.Priority
 	// retryPriority is the priority of the next retry.
 	retryPriority queue.Priority
-	// unreachableCount counts the consecutive reconciles that could not reach the cluster.
-	unreachableCount int
 
 	// The remaining fields are not guarded by clusterSet.mu. Only the running reconcile uses them.
 
@@ -207,6 +205,7 @@ func (set *clusterSet) releaseRemoved(managed *managedCluster) {
 // forgetCluster cancels the retries and drift checks of a cluster that is no longer managed, and tells the subscriber.
 func (set *clusterSet) forgetCluster(name string) {
 	set.schedule.CancelRetry(name)
+	set.schedule.ResetUnreachable(name)
 	set.scheduleDrift(name, "")
 	set.subscriber.onRemoved(name)
 }

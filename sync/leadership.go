@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/client-go/util/workqueue"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/clock"
@@ -100,7 +102,8 @@ func (s *Service) judgeReadiness(results map[string]error, excused []string) {
 // So it excuses the clusters that fail if another one works, because their fault is then hardly in its own settings.
 func (r *repository) awaitReadiness(ctx context.Context) {
 	check := r.selfCheck(r.newClusterPoll())
-	for pause := time.Second; !r.service.health.WasReady(); pause = min(2*pause, defaultHealthInterval) {
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[struct{}](time.Second, defaultHealthInterval)
+	for !r.service.health.WasReady() {
 		results := check(ctx)
 		if ctx.Err() != nil {
 			return
@@ -114,7 +117,7 @@ func (r *repository) awaitReadiness(ctx context.Context) {
 		}
 
 		r.service.judgeReadiness(results, excused)
-		if !r.service.health.WasReady() && !clock.Sleep(ctx, pause) {
+		if !r.service.health.WasReady() && !clock.Sleep(ctx, backoff.When(struct{}{})) {
 			return
 		}
 	}

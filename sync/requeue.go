@@ -12,16 +12,16 @@ func (c *controller) scheduleNext(managed *managedCluster, cluster string, resul
 	c.set.mu.Lock()
 	defer c.set.mu.Unlock()
 
-	unreachable := managed.unreachableCount
 	managed.retryPriority = queue.Push
-	managed.unreachableCount = 0
 
 	next := result.Status.Reconcile
+	if next.Requeue != status.RequeueUnreachable {
+		c.cfg.Schedule.ResetUnreachable(cluster)
+	}
 	switch {
 	case next.Requeue == status.RequeueUnreachable:
 		managed.retryPriority = queue.Unreachable
-		managed.unreachableCount = unreachable + 1
-		c.cfg.Schedule.RequeueUnreachable(cluster, unreachable)
+		c.cfg.Schedule.RequeueUnreachable(cluster)
 	case next.Requeue == status.RequeueSoon:
 		managed.retryPriority = queue.Rollout
 		c.cfg.Schedule.RequeueAfter(cluster, result.Status.RequeueDelay(c.cfg.Schedule.WaitInterval()))

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/robfig/cron/v3"
+	"k8s.io/client-go/util/workqueue"
 )
 
 // Reason says what caused a trigger.
@@ -81,12 +82,13 @@ const jitterDivisor = 10
 // Schedule is one stream of triggers. All methods may be called from any goroutine.
 type Schedule struct {
 	cfg Config
+	// failures and unanswered count, by cluster, the consecutive reconciles that failed and that could not reach it.
+	failures, unanswered workqueue.TypedRateLimiter[string]
 
-	mu       sync.Mutex
-	due      map[Trigger]time.Time
-	drift    map[string]driftSchedule // by cluster; the key allClusters has the schedule of all clusters without their own
-	failures map[string]int           // consecutive failures, by cluster
-	changed  chan struct{}            // holds one value if the earliest trigger may have changed
+	mu      sync.Mutex
+	due     map[Trigger]time.Time
+	drift   map[string]driftSchedule // by cluster; the key allClusters has the schedule of all clusters without their own
+	changed chan struct{}            // holds one value if the earliest trigger may have changed
 }
 
 // New returns a Schedule. It returns an error if [Config.Drift] is not a valid cron expression.
@@ -97,12 +99,15 @@ func New(cfg Config) (*Schedule, error) {
 		return nil, err
 	}
 
+	// MaxRetry may be shorter than WaitInterval.
+	maxUnreachable := max(cfg.WaitInterval, min(maxUnreachableFactor*cfg.WaitInterval, cfg.MaxRetry))
 	return &Schedule{
-		cfg:      cfg,
-		due:      map[Trigger]time.Time{},
-		drift:    map[string]driftSchedule{allClusters: drift},
-		failures: map[string]int{},
-		changed:  make(chan struct{}, 1),
+		cfg:        cfg,
+		failures:   workqueue.NewTypedItemExponentialFailureRateLimiter[string](cfg.FirstRetry, cfg.MaxRetry),
+		unanswered: workqueue.NewTypedItemExponentialFailureRateLimiter[string](cfg.WaitInterval, maxUnreachable),
+		due:        map[Trigger]time.Time{},
+		drift:      map[string]driftSchedule{allClusters: drift},
+		changed:    make(chan struct{}, 1),
 	}, nil
 }
 
@@ -217,24 +222,24 @@ func (s *Schedule) RequeueSoon(cluster string) time.Duration {
 	return s.RequeueAfter(cluster, s.cfg.WaitInterval)
 }
 
-// maxUnreachableDoublings stretches the default of [Config.WaitInterval] to a little over five minutes.
-const maxUnreachableDoublings = 6
+// maxUnreachableFactor stretches the default of [Config.WaitInterval] to a little over five minutes.
+const maxUnreachableFactor = 64
 
-// RequeueUnreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. before is the number of earlier consecutive
-// attempts that got no answer either; the delay doubles with each.
-func (s *Schedule) RequeueUnreachable(cluster string, before int) time.Duration {
-	delay := s.cfg.WaitInterval << min(before, maxUnreachableDoublings)
-	delay = min(delay, s.cfg.MaxRetry)
-	delay = max(delay, s.cfg.WaitInterval) // MaxRetry may be the shorter of the two
-	return s.RequeueAfter(cluster, delay)
+// RequeueUnreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. The delay doubles with each call, until
+// [Schedule.ResetUnreachable].
+func (s *Schedule) RequeueUnreachable(cluster string) time.Duration {
+	return s.RequeueAfter(cluster, s.unanswered.When(cluster))
 }
+
+// ResetUnreachable makes the next [Schedule.RequeueUnreachable] of the cluster begin with the shortest delay again.
+func (s *Schedule) ResetUnreachable(cluster string) { s.unanswered.Forget(cluster) }
 
 // RequeueAfter schedules a retry for a cluster that is waiting for something, and returns the delay including jitter. Waiting
 // counts as progress, so it resets the count of failures.
 func (s *Schedule) RequeueAfter(cluster string, delay time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.failures, cluster)
+	s.failures.Forget(cluster)
 	return s.retryIn(cluster, delay)
 }
 
@@ -243,14 +248,7 @@ func (s *Schedule) RequeueAfter(cluster string, delay time.Duration) time.Durati
 func (s *Schedule) RequeueAfterFailure(cluster string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-
-	delay := s.cfg.FirstRetry
-	for range s.failures[cluster] {
-		delay = min(2*delay, s.cfg.MaxRetry)
-	}
-
-	s.failures[cluster]++
-	return s.retryIn(cluster, min(delay, s.cfg.MaxRetry))
+	return s.retryIn(cluster, s.failures.When(cluster))
 }
 
 // RequeueAt schedules a retry of the cluster at the given time, or immediately if that has already come. It replaces a retry that
@@ -258,7 +256,7 @@ func (s *Schedule) RequeueAfterFailure(cluster string) time.Duration {
 func (s *Schedule) RequeueAt(cluster string, moment time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.failures, cluster)
+	s.failures.Forget(cluster)
 	s.setDue(retryOf(cluster), moment)
 }
 
@@ -280,7 +278,7 @@ func (s *Schedule) RequeueNoLaterThan(cluster string, moment time.Time) {
 func (s *Schedule) CancelRetry(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.failures, cluster)
+	s.failures.Forget(cluster)
 	if retry := retryOf(cluster); !s.isDue(retry) {
 		delete(s.due, retry)
 	}

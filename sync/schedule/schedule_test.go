@@ -106,10 +106,31 @@ func TestCancelledRetryDoesNotFire(t *testing.T) {
 		s.RequeueAfterFailure("ha")
 		s.CancelRetry("gone")
 		expectTriggers(t, takeTriggers(t, s, 2, func(Trigger) {}), "0s poll", "10s retry ha")
-		if len(s.due) != 2 || len(s.failures) != 1 { // a poll and a drift check are due, and only ha has failures
-			t.Errorf("due = %v, failures = %v; want 2 entries and 1", s.due, s.failures)
+		if len(s.due) != 2 {
+			t.Errorf("due = %v, want a poll and a drift check", s.due)
+		}
+		if gone, ha := s.failures.NumRequeues("gone"), s.failures.NumRequeues("ha"); gone != 0 || ha != 1 {
+			t.Errorf("gone has %d failures and ha has %d, want 0 and 1", gone, ha)
 		}
 	})
+}
+
+func TestUnreachableClusterIsRetriedLessAndLessOften(t *testing.T) {
+	for maxRetry, wantSeconds := range map[time.Duration][]int{
+		time.Hour:   {5, 10, 20, 40, 80, 160, 320, 320},
+		time.Minute: {5, 10, 20, 40, 60, 60},
+		time.Second: {5, 5},
+	} {
+		s := newSchedule(t, Config{MaxRetry: maxRetry, Rand: func() float64 { return 0 }})
+		for range 2 {
+			for attempt, want := range wantSeconds {
+				if got := s.RequeueUnreachable("ha"); got != time.Duration(want)*time.Second {
+					t.Errorf("with MaxRetry %s, delay %d = %s, want %d s", maxRetry, attempt+1, got, want)
+				}
+			}
+			s.ResetUnreachable("ha")
+		}
+	}
 }
 
 func TestWebhookFiresImmediatelyAndKeepsThePendingRetry(t *testing.T) {
