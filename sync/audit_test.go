@@ -13,10 +13,11 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/report"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // fakeAuditor is an in-memory audit.Recorder.
@@ -57,7 +58,7 @@ func (c *fakeAuditor) Interrupt(_ context.Context, cluster, reason string) error
 
 func (c *fakeAuditor) Changes(context.Context, string, ...string) (int, error) { return 0, nil }
 
-func TestControllerReportsEveryReconcileToTheAuditor(t *testing.T) {
+func TestEveryReconcileIsReportedToTheAuditor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		vpc := topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}
 		c := &fakeAuditor{}
@@ -68,7 +69,7 @@ func TestControllerReportsEveryReconcileToTheAuditor(t *testing.T) {
 			"c.example.com": func() reconcile.Result { return reconcile.Result{Err: errors.New("a bug")} },
 		}}
 		env.branch.push("1", map[string]string{"a": manifestNamed("a.example.com"), "b": manifestNamed("b.example.com"), "c": manifestNamed("c.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		synctest.Wait()
 		env.stop()
 		synctest.Wait()
@@ -91,12 +92,12 @@ func built(r reconcile.Result) reconcile.Result {
 
 // A service can lose the lead in the middle of a reconcile. From then on it writes no audit log, like one that only plans.
 func TestNothingStartsInAServiceThatWritesNoAuditLog(t *testing.T) {
-	source := gitSource{repo: &repository{service: &Service{cfg: Config{PlanOnly: true}}}}
+	source := gitSource{term: openRealTerm(t, Config{PlanOnly: true, Repository: repositoryAt("/srv/git/clusters", host.Config{})})}
 
 	err := source.RecordStart(t.Context(), reconcile.Result{}, "3f2a91c")
 
-	if !errors.Is(err, errNotLeader) {
-		t.Errorf("RecordStart() = %v, want %v", err, errNotLeader)
+	if !errors.Is(err, report.ErrNotLeader) {
+		t.Errorf("RecordStart() = %v, want %v", err, report.ErrNotLeader)
 	}
 }
 
@@ -114,30 +115,29 @@ func TestAForgedAuditRecordIsLoggedAndNotified(t *testing.T) {
 	var logged strings.Builder
 	var received kindCollector
 	commits := newTwoCommits(t)
-	s := newService(t, Config{
+	r := openRealTerm(t, Config{
 		Repository: RepositoryConfig{Git: gitrepo.Config{URL: commits.url}},
 		Receivers:  []notify.Receiver{&received},
 		Log:        slog.New(slog.NewTextHandler(&logged, nil)),
 	})
-	r := must(s.openRepository(statetest.Session(t, s.cfg.StateDir)))
 	must(r.git.Head(t.Context()))
 
 	change := audit.Record{Cluster: "ha", Commit: commits.newer, Result: audit.Changed}
 	forge := func(notes *gitrepo.Notes) error { return notes.Put("audit/records/ha/00000/002.json", []byte("{}\n")) }
-	if err := r.audit.Record(t.Context(), change); err != nil {
+	if err := r.out.Audit.Record(t.Context(), change); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.git.WriteNotes(t.Context(), audit.Ref, forge); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.audit.Record(t.Context(), change); err != nil {
+	if err := r.out.Audit.Record(t.Context(), change); err != nil {
 		t.Fatal(err)
 	}
 
 	// An outbox that stops delivers what is queued.
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	r.outbox.Run(stopped)
+	r.out.Deliver(stopped)
 
 	if !strings.Contains(logged.String(), "tampered") {
 		t.Errorf("log = %q, want a line about tampering", logged.String())

@@ -3,12 +3,11 @@ package sync
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/pauses"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/watchers"
 )
 
 // newPauseHandler returns the handler of the UI's pause or resume button. change is [state.Store.SetPause] or
@@ -21,12 +20,12 @@ func (s *Service) newPauseHandler(
 	}
 
 	return func(ctx context.Context, name string, request state.Request) (*state.Pause, error) {
-		repo, cluster := s.findCluster(name)
-		if repo == nil {
+		t, cluster := s.findCluster(name)
+		if t == nil {
 			return nil, fmt.Errorf("this service has no valid manifest of %s; run quorate pause or quorate resume with --state-store", name)
 		}
 
-		ctx, cancel := context.WithTimeout(ctx, pauses.Timeout)
+		ctx, cancel := context.WithTimeout(ctx, watchers.PauseTimeout)
 		defer cancel()
 		store, err := s.access.ClusterStore(ctx, cluster)
 		if err != nil {
@@ -48,39 +47,38 @@ func (s *Service) newPauseHandler(
 // onCommand is called after this process has carried out a user's command for a cluster. It schedules a reconcile, and polls the
 // pauses immediately.
 func (s *Service) onCommand(cluster string) {
-	repo, _ := s.findCluster(cluster)
-	if repo == nil {
+	t, _ := s.findCluster(cluster)
+	if t == nil {
 		return
 	}
 
-	repo.schedule.RequeueSoon(cluster)
+	t.schedule.RequeueSoon(cluster)
 	select {
-	case repo.pauseChanged <- struct{}{}:
+	case t.pauseChanged <- struct{}{}:
 	default: // a poll is already due
 	}
 }
 
-// findCluster returns the running repository and the named cluster. The repository is nil if this service does not manage the
-// cluster.
-func (s *Service) findCluster(name string) (*repository, desired.Cluster) {
-	repo := s.repo.Load()
-	if repo == nil {
+// findCluster returns the running term and the named cluster. The term is nil if this service does not manage the cluster.
+func (s *Service) findCluster(name string) (*term, desired.Cluster) {
+	t := s.term.Load()
+	if t == nil {
 		return nil, desired.Cluster{}
 	}
-	cluster, found := repo.ManagedClusters()[name]
+	cluster, found := t.fleet.Clusters()[name]
 	if !found {
 		return nil, desired.Cluster{}
 	}
-	return repo, cluster
+	return t, cluster
 }
 
 // RequestCheck polls the repository and reconciles the cluster immediately. by names the requesting user, for the log.
 func (s *Service) RequestCheck(cluster, by string) {
 	s.log.Info("a check was asked for", "cluster", cluster, "by", by)
-	repo := s.repo.Load()
-	if repo == nil {
+	t := s.term.Load()
+	if t == nil {
 		return
 	}
-	repo.schedule.Wake()
-	repo.schedule.RequeueAt(cluster, time.Now())
+	t.schedule.Wake()
+	t.fleet.Wake(cluster)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/branch"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/review"
@@ -38,12 +39,12 @@ func ReadProtection(ctx context.Context, r RepositoryConfig) (host.Protection, e
 }
 
 // CheckTeams returns what would keep the reviewers that the rules name from giving their approvals, one sentence for each problem.
-func CheckTeams(ctx context.Context, r RepositoryConfig, book rules.Rules) ([]string, error) {
+func CheckTeams(ctx context.Context, r RepositoryConfig, current rules.Rules) ([]string, error) {
 	gitHost, err := openHost(r, nil, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}
-	return review.CheckTeams(ctx, gitHost, book), nil
+	return review.CheckTeams(ctx, gitHost, current), nil
 }
 
 // PushTestNote pushes a note as the audit log would, but to refs/notes/quorate-doctor.
@@ -69,7 +70,7 @@ func ReadHead(ctx context.Context, r RepositoryConfig) (head Head, err error) {
 		if err != nil {
 			return err
 		}
-		if _, err := (&checkout{RepositoryConfig: r, git: repo}).verifyCommit(commit); err != nil {
+		if _, err := branch.VerifySignature(repo, r.TrustedKeysFile, commit); err != nil {
 			return err
 		}
 

@@ -24,7 +24,7 @@ func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {
 		report := &drift.Report{PreviouslyApplied: true}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: planning.Planned{Drift: report}} }}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		driftStatuses := func() (texts []string) {
 			env.poster.mu.Lock()
 			defer env.poster.mu.Unlock()
@@ -60,7 +60,7 @@ func TestANewerKopsInTheStateStoreFailsTheDriftStatus(t *testing.T) {
 			"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: planned} },
 		}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		synctest.Wait()
 		got := env.poster.last("quorate/drift/one.example.com")
 		if got.State != commitstatus.Failure || !strings.Contains(got.Description, "1.37.9") {
@@ -97,7 +97,7 @@ func TestDriftCorrectionIsAuditedWithTheDriftTrigger(t *testing.T) {
 					return reconcile.Result{Planned: planned, Report: apply.Report{Outcomes: []apply.Outcome{{Ref: subnet, State: apply.Done, Acted: true}}}}
 				}}}
 				env.branch.push("1", map[string]string{"one": manifestNamed("one.example.com")})
-				startController(t, env)
+				startLoop(t, env)
 				synctest.Wait()
 				env.stop()
 				synctest.Wait()
@@ -114,7 +114,7 @@ func TestClusterDriftScheduleOverridesTheGlobalOne(t *testing.T) {
 		env := &testEnv{}
 		own := strings.Replace(manifestNamed("own.example.com"), "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift-schedule: \"0 * * * *\"\n", 1)
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "own": own})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a one.example.com", "a own.example.com")
 		expectRunsAfter(t, env, 15*time.Minute, "a one.example.com")
 		expectRunsAfter(t, env, 46*time.Minute, "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a own.example.com")

@@ -1,23 +1,37 @@
 package sync
 
 import (
+	"crypto/ed25519"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorate/quorate/internal/condition"
+	"github.com/hiddeco/sshsig"
+	"golang.org/x/crypto/ssh"
+
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
 )
 
-// branchWithAncestry maps the first letter of a commit to those of its ancestors.
-type branchWithAncestry struct {
+// A signedBranch has a history, and signatures.
+type signedBranch struct {
 	*fakeBranch
+	// ancestors maps the first letter of a commit to those of its ancestors. signed has those of the commits that key has signed.
 	ancestors map[string]string
+	signed    string
+	key       ssh.Signer
 }
 
-func (b branchWithAncestry) IsDescendant(commit, older string) (bool, error) {
+func (b *signedBranch) Signature(commit string) (payload []byte, signature string, _ error) {
+	if !strings.Contains(b.signed, commit[:1]) {
+		return []byte(commit), "", nil
+	}
+	signed := must(sshsig.Sign(strings.NewReader(commit), b.key, sshsig.HashSHA512, "git"))
+	return []byte(commit), string(sshsig.Armor(signed)), nil
+}
+
+func (b *signedBranch) IsDescendant(commit, older string) (bool, error) {
 	return commit == older || strings.Contains(b.ancestors[commit[:1]], older[:1]), nil
 }
 
@@ -46,30 +60,24 @@ func TestWhichHeadIsApplied(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				sched, err := schedule.New(schedule.Config{})
-				if err != nil {
-					t.Fatal(err)
-				}
-				env, auditor := &testEnv{}, &fakeAuditor{}
-				cfg := env.config(t, sched)
-				cfg.Auditor = auditor
-				cfg.Repository = branchWithAncestry{&env.branch, map[string]string{"b": "a", "c": "ab"}}
-				var current step
-				cfg.Backend.(*fakeBackend).verify = func(commit string) (string, error) {
-					if !strings.Contains(current.signed, commit[:1]) {
-						return "", condition.Fail(condition.Of(condition.CommitUnsigned, "commit", commit))
-					}
-					return "SHA256:ada", nil
-				}
-				c := newController(cfg)
-				for _, current = range slices.Insert(steps, 0, step{head: "a", signed: "a", runs: "a"}) {
+				auditor := &fakeAuditor{}
+				env := &testEnv{auditor: auditor}
+				key := must(ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))))
+				cfg := Config{Repository: RepositoryConfig{TrustedKeysFile: writeSecret(t, string(ssh.MarshalAuthorizedKey(key.PublicKey())))}}
+				repository := &signedBranch{fakeBranch: &env.branch, ancestors: map[string]string{"b": "a", "c": "ab"}, key: key}
+
+				var running *term
+				for _, current := range slices.Insert(steps, 0, step{restart: true, head: "a", signed: "a", runs: "a"}) {
 					if current.restart {
-						c = newController(cfg)
+						outside := env.fakes(t)
+						outside.repository = repository
+						running = reconcileQueued(t, openFakeTerm(t, cfg, outside))
 					}
+					repository.signed = current.signed
 					auditor.records = nil
 					env.branch.push(current.head, map[string]string{"one": manifestNamed("one.example.com") + "# " + current.head})
 					for range 2 {
-						c.pollAndEnqueue(t.Context(), schedule.Poll)
+						running.poll(t.Context(), schedule.Poll)
 						synctest.Wait()
 					}
 					runs := strings.TrimSuffix(strings.Join(env.takeRuns(), ", "), " one.example.com")

@@ -81,7 +81,8 @@ func TestPushWebhookWakesTheSchedule(t *testing.T) {
 	}
 	logged := logLines{make(chan string, 100)}
 	log := slog.New(slog.NewTextHandler(logged, nil))
-	w := &repository{schedule: sched, checkout: checkout{log: log}}
+	w := openRealTerm(t, Config{Repository: repositoryAt("/srv/git/clusters", host.Config{})})
+	w.schedule = sched
 	r := repositoryAt("https://github.com/acme/clusters.git", host.Config{})
 	r.WebhookSecretFile = writeSecret(t, "hush")
 	hooks, err := newWebhookHandler(r, w.handleWebhook, log)

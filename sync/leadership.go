@@ -17,25 +17,24 @@ import (
 	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/state"
 )
 
 // awaitLeadership blocks until this service leads or the leader cannot be determined. It returns nil if ctx ends first.
-func (s *Service) awaitLeadership(ctx context.Context, repo *repository) *leader.Term {
+func (s *Service) awaitLeadership(ctx context.Context, t *term) *leader.Term {
 	return s.elector.Await(ctx, leader.Candidacy{
-		Source:    repo.checkout.sourceID(),
-		Locations: repo.findStateStores,
-		Check:     repo.selfCheck(repo.newClusterPoll()),
+		Source:    t.sourceID(),
+		Locations: t.findStateStores,
+		Check:     t.selfCheck(t.newClusterPoll()),
 		OnCheck:   s.judgeReadiness,
 	})
 }
 
 // newClusterPoll returns a function that reads the clusters of the head. While Git is down, it returns those that it has read before
 // beside the error. It is not safe for concurrent use.
-func (r *repository) newClusterPoll() func(context.Context) ([]desired.Cluster, error) {
+func (t *term) newClusterPoll() func(context.Context) ([]desired.Cluster, error) {
 	var known []desired.Cluster
 	return func(ctx context.Context) ([]desired.Cluster, error) {
-		clusters, err := r.trustedClusters(ctx)
+		clusters, err := t.branch.PeekClusters(ctx)
 		if err != nil {
 			return known, err
 		}
@@ -44,7 +43,7 @@ func (r *repository) newClusterPoll() func(context.Context) ([]desired.Cluster, 
 	}
 }
 
-// The names in the results of [repository.selfCheck]. The last two are followed by the name of a cluster.
+// The names in the results of [term.selfCheck]. The last two are followed by the name of a cluster.
 const (
 	checkCache      = "the cache folder"
 	checkRepository = "the repository"
@@ -54,8 +53,8 @@ const (
 
 // selfCheck returns a check of everything that a leader needs: the state directory, the repository, and each cluster's AWS account and
 // kops. poll contacts the repository, and must return the known clusters even with an error.
-func (r *repository) selfCheck(poll func(context.Context) ([]desired.Cluster, error)) leader.Check {
-	s := r.service
+func (t *term) selfCheck(poll func(context.Context) ([]desired.Cluster, error)) leader.Check {
+	s := t.service
 	return func(ctx context.Context) map[string]error {
 		results := map[string]error{}
 		testFile := filepath.Join(s.cfg.StateDir, "writable")
@@ -98,12 +97,15 @@ func (s *Service) judgeReadiness(results map[string]error, excused []string) {
 	s.health.SetUnready("")
 }
 
+// maxReadinessPause is the longest pause between two checks of a service that is not ready.
+const maxReadinessPause = 30 * time.Second
+
 // awaitReadiness repeats the checks of a service that is no standby, until it is ready or ctx ends. It has no leader to compare with.
 // So it excuses the clusters that fail if another one works, because their fault is then hardly in its own settings.
-func (r *repository) awaitReadiness(ctx context.Context) {
-	check := r.selfCheck(r.newClusterPoll())
-	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[struct{}](time.Second, defaultHealthInterval)
-	for !r.service.health.WasReady() {
+func (t *term) awaitReadiness(ctx context.Context) {
+	check := t.selfCheck(t.newClusterPoll())
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[struct{}](time.Second, maxReadinessPause)
+	for !t.service.health.WasReady() {
 		results := check(ctx)
 		if ctx.Err() != nil {
 			return
@@ -116,8 +118,8 @@ func (r *repository) awaitReadiness(ctx context.Context) {
 			}
 		}
 
-		r.service.judgeReadiness(results, excused)
-		if !r.service.health.WasReady() && !clock.Sleep(ctx, backoff.When(struct{}{})) {
+		t.service.judgeReadiness(results, excused)
+		if !t.service.health.WasReady() && !clock.Sleep(ctx, backoff.When(struct{}{})) {
 			return
 		}
 	}
@@ -125,19 +127,19 @@ func (r *repository) awaitReadiness(ctx context.Context) {
 
 // pollAsLeader tests for the leader's self-check that the Git remote answers, and returns the managed clusters even if
 // it does not.
-func (r *repository) pollAsLeader(ctx context.Context) ([]desired.Cluster, error) {
-	_, err := r.git.Peek(ctx)
-	return slices.Collect(maps.Values(r.ManagedClusters())), err
+func (t *term) pollAsLeader(ctx context.Context) ([]desired.Cluster, error) {
+	_, err := t.git.Peek(ctx)
+	return slices.Collect(maps.Values(t.fleet.Clusters())), err
 }
 
 // findStateStores returns the state stores of all clusters, by URL. If Git is down or no manifests are valid, it tries in turn
 // the locally cached list of clusters, the configured [Config.StateStore] and earlier commits. It returns what it has found even
 // with an error from Git.
-func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Location, error) {
+func (t *term) findStateStores(ctx context.Context) (map[string]leader.Location, error) {
 	found := map[string]leader.Location{}
 	add := func(location leader.Location) { found[location.Store()] = location }
 
-	clusters, gitErr := r.trustedClusters(ctx)
+	clusters, gitErr := t.branch.PeekClusters(ctx)
 	for _, cluster := range clusters {
 		add(leader.LocationOf(cluster))
 	}
@@ -145,16 +147,14 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 		return found, nil
 	}
 
-	var inventory map[string]inventoryEntry
-	state.Load(r.inventory, &inventory)
-	for _, entry := range inventory {
-		add(entry.Location)
+	for _, entry := range t.fleet.Inventory() {
+		add(leader.LocationOf(entry.Cluster))
 	}
 	if len(found) > 0 {
 		return found, gitErr
 	}
 
-	if store := strings.TrimSuffix(r.service.cfg.StateStore, "/"); store != "" {
+	if store := strings.TrimSuffix(t.service.cfg.StateStore, "/"); store != "" {
 		add(leader.Location{
 			Region:     cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1"),
 			ConfigBase: store + "/any", // the state store is the parent folder, so any cluster name will do
@@ -166,22 +166,14 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 		return found, gitErr
 	}
 
-	earlier, err := r.lastReadableClusters(ctx)
+	earlier, err := t.branch.FindLastValidClusters(ctx)
 	if err != nil { // the head was read, so Git does not count as down
-		r.log.Warn("cannot search earlier commits for state stores", "error", err)
+		t.service.log.Warn("cannot search earlier commits for state stores", "error", err)
 	}
 	for _, cluster := range earlier {
 		add(leader.LocationOf(cluster))
 	}
 	return found, nil
-}
-
-// isActive reports whether this service may poll Git and monitor the clusters.
-func (r *repository) isActive(ctx context.Context) bool {
-	if r.service.cfg.PlanOnly {
-		return ctx.Err() == nil
-	}
-	return r.service.elector.IsActive(ctx)
 }
 
 // showStandby shows in the health probes, the metrics and the UI that this service does not lead. reason says why it could not
@@ -195,8 +187,8 @@ func (s *Service) showStandby(reason string) {
 }
 
 // showLeading shows in the metrics and the UI that this service leads.
-func (s *Service) showLeading(r *repository) {
+func (s *Service) showLeading(t *term) {
 	s.metrics.SetLeader(true)
 	s.board.SetStandby(false)
-	s.metrics.SetSpool(r.statuses)
+	s.metrics.SetSpool(t.out.Statuses)
 }

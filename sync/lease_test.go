@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile/lease"
-	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // twoCommits is a repository whose branch main is at newer. The tag v1 and the branch reset are at its parent, older.
@@ -35,12 +34,11 @@ func newTwoCommits(t *testing.T) twoCommits {
 	}
 }
 
-// follow opens the repository of a new service, and fetches the ref that it follows.
-func (c twoCommits) follow(t *testing.T, ref gitrepo.Config) *repository {
+// follow opens a term of a new service, and fetches the ref that it follows.
+func (c twoCommits) follow(t *testing.T, ref gitrepo.Config) *term {
 	t.Helper()
 	ref.URL = c.url
-	s := newService(t, Config{Repository: RepositoryConfig{Git: ref}})
-	r := must(s.openRepository(statetest.Session(t, s.cfg.StateDir)))
+	r := openRealTerm(t, Config{Repository: RepositoryConfig{Git: ref}})
 	must(r.git.Head(t.Context()))
 	return r
 }
@@ -50,7 +48,7 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 	older, newer := commits.older, commits.newer
 	main, reset, tag := gitrepo.Config{}, gitrepo.Config{Branch: "reset"}, gitrepo.Config{Tag: "v1"}
 	byOther := func(commit string) lease.Claim { return lease.Claim{Commit: commit, Source: "another source"} }
-	byReplica := lease.Claim{Commit: newer, Source: commits.follow(t, reset).checkout.sourceID()}
+	byReplica := lease.Claim{Commit: newer, Source: commits.follow(t, reset).sourceID()}
 	byOperator := lease.Claim{Commit: "digest of the manifests"}
 	for name, c := range map[string]struct {
 		before  []lease.Claim // the earlier holders of the lease
@@ -76,13 +74,13 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			term := r.service.elector.Await(t.Context(), leader.Candidacy{
-				Source: r.checkout.sourceID(),
+			leadership := r.service.elector.Await(t.Context(), leader.Candidacy{
+				Source: r.sourceID(),
 				Locations: func(context.Context) (map[string]leader.Location, error) {
 					return map[string]leader.Location{leader.LocationOf(cluster).Store(): leader.LocationOf(cluster)}, nil
 				},
 			})
-			defer term.End(t.Context())
+			defer leadership.End(t.Context())
 
 			var got condition.MessageID
 			if held, err := r.leases.Acquire(t.Context(), cluster, c.commit); err != nil {

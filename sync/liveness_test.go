@@ -15,43 +15,36 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-type hangingSubscriber struct{ idleSubscriber }
-
-func (hangingSubscriber) onVerdict(ctx context.Context, _ headVerdict) { <-ctx.Done() }
-
-func TestWatchdogNamesOnlyTheControllerLoopThatHangs(t *testing.T) {
+func TestWatchdogNamesOnlyTheLoopThatHangs(t *testing.T) {
 	for name, c := range map[string]struct {
-		setUp func(*testEnv, *controllerConfig)
+		setUp func(*testing.T, *testEnv, *Config, *fakes)
 		want  string
 	}{
-		"idle":        {func(*testEnv, *controllerConfig) {}, "<nil>"},
-		"Git is down": {func(env *testEnv, _ *controllerConfig) { env.branch.err = errors.New("down") }, "<nil>"},
-		"a poll hangs": {func(_ *testEnv, cfg *controllerConfig) {
-			cfg.Subscriber = hangingSubscriber{}
+		"idle":        {func(*testing.T, *testEnv, *Config, *fakes) {}, "<nil>"},
+		"Git is down": {func(_ *testing.T, env *testEnv, _ *Config, _ *fakes) { env.branch.err = errors.New("down") }, "<nil>"},
+		"a poll hangs": {func(t *testing.T, _ *testEnv, cfg *Config, _ *fakes) {
+			cfg.Listeners.OnPoll = func(string, error) { <-t.Context().Done() }
 		}, ": poll"},
-		"a reconcile hangs": {func(env *testEnv, cfg *controllerConfig) {
-			cfg.Backend.(*fakeBackend).run = func(ctx context.Context, work task) reconcile.Result {
+		"a reconcile hangs": {func(_ *testing.T, env *testEnv, _ *Config, outside *fakes) {
+			outside.run = func(ctx context.Context, req reconcile.Request) reconcile.Result {
 				<-ctx.Done()
-				return env.run(ctx, work)
+				return env.run(ctx, req)
 			}
 		}, ": reconcile"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				sched, err := schedule.New(schedule.Config{Poll: time.Minute, Drift: "@every 10m"})
-				if err != nil {
-					t.Fatal(err)
-				}
 				env := &testEnv{}
 				env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-				cfg := env.config(t, sched)
-				c.setUp(env, &cfg)
+				cfg, outside := Config{Schedule: schedule.Config{Poll: time.Minute, Drift: "@every 10m"}}, env.fakes(t)
+				c.setUp(t, env, &cfg, &outside)
+				opened := openFakeTerm(t, cfg, outside)
 
 				var loops watchdog.Watchdog
 				var running sync.WaitGroup
 				t.Cleanup(running.Wait) // before its documents' folders are removed
 				running.Go(func() {
-					watchdog.Do(watchdog.NewContext(t.Context(), &loops), "leader election", newController(cfg).Run)
+					watchdog.Do(watchdog.NewContext(t.Context(), &loops), "leader election", func(ctx context.Context) { opened.loop(ctx) })
 				})
 				time.Sleep(2 * watchdog.Timeout)
 

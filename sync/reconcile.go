@@ -12,180 +12,184 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/audit/recording"
+	"github.com/quorate/quorate/sync/fleet"
 	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/publishing"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
-	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/report"
 	"github.com/quorate/quorate/sync/status"
 )
 
-// Plan computes the plan for a cluster without changing anything.
-func (r *repository) Plan(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
-	c = r.upgradeSteps.AddTo(c)
-	planner, err := r.service.access.Planner(ctx, c)
-	if err != nil {
-		return planning.Planned{}, err
+// reconcile reconciles the cluster whose turn it is, reports the result, and schedules its next reconcile.
+func (t *term) reconcile(ctx context.Context, turn fleet.Turn) {
+	s := t.service
+
+	// Take the job. The lock makes it and its commit statuses belong to the same head.
+	t.headMu.Lock()
+	job, isManaged := t.fleet.Take(turn)
+	if !isManaged {
+		t.headMu.Unlock()
+		return // the manifests were removed while the reconcile was queued; the poll reports that
 	}
-	return planner.Plan(ctx, c)
-}
+	statuses := t.out.Commits.Begin(job.Cluster, job.Commit, job.Skip)
+	t.headMu.Unlock()
+	name := job.Cluster.Name
 
-// reconcileAndPublish runs one reconcile, and publishes its status to the record of the cluster's current change, the metrics,
-// the UI and the notifications.
-func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.Result {
-	s := r.service
-	cluster := t.cluster
-	began := time.Now()
-	result := r.reconcileWithClaims(ctx, t)
-	hadLease := result.Mode != input.ModePlanOnly || result.Blocker.Is(condition.PlanUnconfirmed)
+	// A cluster whose manifests were removed leaves the fleet, once it is deleted or is no longer this service's to monitor.
+	if job.WasDeleted || (job.IsRemoved && t.out.Withdraw(ctx, job.Cluster)) {
+		if !job.WasDeleted {
+			t.out.Notifier.ResolveRemoval(name, t.fleet.Commit())
+		}
 
-	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != leader.LocationOf(cluster)
-	isHeldByOther := errors.Is(result.Err, lease.ErrHeld)
-	if locationChanged && !result.Mode.AppliesPlan() && !isHeldByOther {
-		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
-		result = r.reconcileUnderLease(ctx, reconcile.Request{
-			Cluster:   t.accepted.ToCluster(),
-			Skip:      condition.Fail(result.Blocker),
-			Unapplied: new(result),
-		})
-		hadLease = false
-	}
+		t.headMu.Lock()
+		remaining, isReleased := t.fleet.Release(job)
+		if isReleased {
+			t.forget(name)
+		}
+		t.headMu.Unlock()
 
-	result.Status.Name = cluster.Name
-	result.Status.Commit = t.commit
-	if !result.Status.Operation.InFlight {
-		s.access.Disconnect(cluster.Name)
+		if isReleased {
+			t.announce(remaining)
+		}
+		t.out.Commits.PostRollUp(ctx)
+		return
 	}
 
-	r.audit.AppendDrift(cluster.Name, t.commit, result)
-
-	// A shutdown makes probes and steps fail, which says nothing about the cluster. A service that only monitors has old records of
-	// rollouts, which the leader may have ended since.
-	isCanceled := errors.Is(result.Err, context.Canceled)
-	if s.writesAuditLog() && !result.Status.WasCutShort(ctx) && !isCanceled {
-		r.rollouts.Update(ctx, cluster, t.commit, t.hasHeadManifests(), result.Status)
-	}
-	result.Status.Operation.HaltedBy = r.rollouts.Tracker.FindHaltedCommit(result.Status)
-	if t.monitorOnly {
-		r.endRemovedRollouts(t.commit, func(name string) bool { return name == cluster.Name })
+	// Show a new commit as pending.
+	if job.Skip == nil && job.Reason.IsFromGit() {
+		t.out.Commits.ReportStart(ctx, statuses)
 	}
 
-	r.notifier.SendCorrection(result.Status)
-	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))
-	if ctx.Err() == nil && !isCanceled {
-		r.publishStatus(ctx, t, result.Status, began, hadLease && !s.cfg.PlanOnly)
-	}
-	return result
-}
+	result := recoverAsResult(func() (result reconcile.Result) {
+		run := report.Run{Began: time.Now()}
+		req := job.Request()
+		req.Cluster = t.proposals.UpgradeSteps.AddTo(job.Cluster)
 
-// publishStatus publishes the status of a reconcile. It is stored in the cluster's state store only if the reconcile had the lease.
-func (r *repository) publishStatus(ctx context.Context, t task, current status.Status, began time.Time, hadLease bool) {
-	facts := publishing.Facts{Began: began, Commit: r.describeCommit(t.commit), MonitorOnly: t.monitorOnly}
-	if t.skipErr == nil {
-		facts.Digest = t.cluster.Digest
-	}
-	if hadLease {
-		facts.Store = leader.LocationOf(t.cluster)
-	}
-	facts.LastChange = r.describeCommit(r.rollouts.Tracker.FindLastChange(current.Name, facts.Digest))
+		// Run the reconciler. Before manifests are applied, their S3 folders, names and AWS resources are reserved. If one of them
+		// belongs to another cluster, this one is only checked and repaired.
+		switch {
+		case job.Skip != nil && job.Cluster.ConfigBase == "": // nothing says where the cluster is
+			result = reconcile.NotRun(job.Skip)
+			result.Status.Health = health.Unobserved(result.Blocker, s.access.Now())
+		case job.MonitorOnly:
+			result = t.runReconciler(ctx, req)
+		case job.Skip != nil:
+			result = t.runUnderLease(ctx, req)
+		default:
+			req.Skip = t.claims.Reserve(ctx, job.Cluster, s.access.SurveyClaims)
+			if req.Skip != nil && job.Accepted != leader.LocationOf(job.Cluster) {
+				result = reconcile.NotRun(req.Skip) // the lease would be written to a state store that may be the other cluster's
+				break
+			}
 
-	r.publisher.SetReconciled(ctx, current, facts)
-}
+			result = t.runUnderLease(ctx, req)
+			if result.AppliesManifests() {
+				t.logUnsavedClaims(t.claims.RecordAccepted(job.Cluster))
+			}
+		}
+		run.HadLease = result.Mode != input.ModePlanOnly || result.Blocker.Is(condition.PlanUnconfirmed)
 
-// handBack withdraws this service from a cluster whose manifests were removed, and reports whether the cluster may be forgotten.
-func (r *repository) handBack(ctx context.Context, removed desired.Cluster) bool {
-	r.publisher.Withdraw(ctx, removed) // first, because a cluster that is handed back is forgotten at once
-	r.audit.ReleaseCluster(removed.Name)
-	if !r.publisher.IsHandedBack(ctx, removed) {
-		return false
-	}
+		// A commit may name another region or state store by mistake. Until it is applied, the cluster is checked and repaired where
+		// it was.
+		if job.Moves() && !result.Mode.AppliesPlan() && !errors.Is(result.Err, lease.ErrHeld) {
+			result = t.runUnderLease(ctx, reconcile.Request{
+				Cluster:   job.Accepted.ToCluster(),
+				Skip:      condition.Fail(result.Blocker),
+				Unapplied: new(result),
+			})
+			run.HadLease = false
+		}
+		if !result.Status.Operation.InFlight {
+			s.access.Disconnect(name)
+		}
 
-	_, head := r.controller.Load().Clusters()
-	r.notifier.ResolveRemoval(removed.Name, head)
-	return true
-}
-
-// reconcileWithClaims reserves the S3 folders, names and AWS resources that a cluster's manifests use, and then reconciles it. If
-// one of them belongs to another cluster, the manifests are not applied. The cluster is then only checked and repaired, in the
-// region and state store that it had before.
-func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
-	req := reconcile.Request{
-		Cluster:       r.upgradeSteps.AddTo(t.cluster),
-		Commit:        t.commit,
-		Skip:          t.skipErr,
-		Hold:          t.hold.Reason,
-		EtcdCompacted: t.etcdCompacted,
-	}
-	if t.skipErr != nil && t.cluster.ConfigBase == "" {
-		result := reconcile.NotRun(t.skipErr)
-		result.Status.Health = health.Unobserved(result.Blocker, r.service.access.Now())
+		// Publish the status. That comes before the commit statuses, so that a final one implies a final record of the rollout.
+		result.Status.Name, result.Status.Commit = name, job.Commit
+		run.NextDriftCheck = t.schedule.NextDriftCheck(name)
+		result.Status = t.out.Publish(ctx, job, run, result)
 		return result
-	}
-	if t.monitorOnly {
-		return r.service.reconciler.Run(ctx, req)
-	}
-	if t.skipErr != nil {
-		return r.reconcileUnderLease(ctx, req)
-	}
+	})
 
-	// The lease would be written to the state store that the manifests name, which may belong to the other cluster.
-	req.Skip = r.claims.Reserve(ctx, t.cluster, r.service.surveyClaims)
-	if req.Skip != nil && t.accepted != leader.LocationOf(t.cluster) {
-		return reconcile.NotRun(req.Skip)
-	}
+	// Save where the cluster is, tell the commit and the audit log, and decide when to come back.
+	t.fleet.RecordAccepted(job, result)
+	conclusion := t.out.Conclude(ctx, job, statuses, result)
+	t.fleet.Reschedule(job, result)
 
-	result := r.reconcileUnderLease(ctx, req)
-	if result.AppliesManifests() {
-		err := r.claims.RecordAccepted(t.cluster)
-		r.logUnsavedClaims(err)
+	// Other clusters may have been waiting for this one. A reconcile that a shutdown interrupted says nothing about it.
+	if job.HasHeadManifests() && ctx.Err() == nil {
+		t.out.Commits.ReportOverride(ctx, job.LastKnownCommit, result)
+		t.fleet.Wake(t.promotion.Record(reconcile.PromotionOutcome(result, job.Cluster))...)
 	}
-	return result
+	t.out.Log(ctx, job, result, conclusion)
+
+	// Open pull requests are planned again if the cluster has changed.
+	t.proposals.Observe(name, result)
+	t.reviews.Clusters.Observe(name, result)
+
+	t.out.Refresh(job, result)
+	s.cfg.Listeners.OnResult(job.Reason, job.Cluster, result)
 }
 
-// reconcileUnderLease acquires the cluster's lease, the lock that lets only one process change it, and runs the reconciler. If
-// the lease cannot be acquired, nothing is changed, but the cluster's health is still observed.
-func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
-	s := r.service
-	req.Source = gitSource{repo: r, cluster: req.Cluster}
+// recoverAsResult calls run, and turns a panic into a failed result, so that a bug that affects one cluster does not crash the service.
+func recoverAsResult(run func() reconcile.Result) (result reconcile.Result) {
+	// Deferred calls run in reverse order, so this one sees the error that Recover makes of a panic.
+	defer func() {
+		if result.Status.Sync == "" && result.Err != nil {
+			result = reconcile.NotRun(result.Err)
+		}
+	}()
+	defer condition.Recover(&result.Err)
+	return run()
+}
+
+// runUnderLease acquires the cluster's lease, the lock that lets only one process change it, and runs the reconciler. If the lease
+// cannot be acquired, nothing is changed, but the cluster's health is still observed.
+func (t *term) runUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
+	req.Source = gitSource{term: t, cluster: req.Cluster}
 	if req.Skip != nil {
 		req.Commit = "" // the commit is not applied, so the lease must not name it
 	}
-
-	if s.cfg.PlanOnly {
-		return s.reconciler.Run(ctx, req)
+	if t.service.cfg.PlanOnly {
+		return t.runReconciler(ctx, req)
 	}
 
-	held, err := r.leases.Acquire(ctx, req.Cluster, req.Commit)
+	held, err := t.leases.Acquire(ctx, req.Cluster, req.Commit)
 	if err != nil {
 		req.Skip = err
-		r.tellCommandOfPause(ctx, req.Cluster, err)
-		return s.reconciler.Run(ctx, req)
+		t.tellCommandOfPause(ctx, req.Cluster, err)
+		return t.runReconciler(ctx, req)
 	}
 	defer func() {
 		isWorking := result.Status.Operation.InFlight && result.Status.Reconcile.Requeue != status.RequeueUnreachable
-		r.leases.Release(ctx, req.Cluster, req.Commit, held, isWorking)
+		t.leases.Release(ctx, req.Cluster, req.Commit, held, isWorking)
 	}()
-
 	req.Lease = held
-	req.Hold = condition.First(req.Hold, r.verifyAuthorized(ctx, req))
-	return s.reconciler.Run(ctx, req)
+
+	// A command may have stored another verdict on approvals since the last poll. The cluster then waits for the next one.
+	if req.Skip == nil {
+		if why := t.branch.VerifyAuthorized(ctx, req.Cluster, req.Commit); why.IsSet() && !req.Hold.IsSet() {
+			req.Hold = why
+			t.schedule.Wake()
+		}
+	}
+	return t.runReconciler(ctx, req)
 }
 
 // tellCommandOfPause stores quorate.dev/paused if a command has the lease. The command reads no commits, and would go on with its rollout.
-func (r *repository) tellCommandOfPause(ctx context.Context, cluster desired.Cluster, leaseErr error) {
+func (t *term) tellCommandOfPause(ctx context.Context, cluster desired.Cluster, leaseErr error) {
 	held, isHeld := errors.AsType[*lease.HeldError](leaseErr)
 	if isCommand := isHeld && held.Record.Parent == ""; !isCommand || cluster.Policy.Paused == "" {
 		return
 	}
 
-	err := records.Store(r.service.access.ClusterStore).UpdateSettings(ctx, cluster, func(stored *desired.Settings) {
+	err := records.Store(t.service.access.ClusterStore).UpdateSettings(ctx, cluster, func(stored *desired.Settings) {
 		if stored.Name != "" {
 			stored.Paused = cluster.Policy.Paused
 		}
 	})
 	if err != nil && ctx.Err() == nil {
-		r.log.Warn("cannot tell a running command of the pause", "cluster", cluster.Name, "error", err)
+		t.service.log.Warn("cannot tell a running command of the pause", "cluster", cluster.Name, "error", err)
 	}
 }
 
@@ -195,7 +199,7 @@ func (s *Service) onStep(cluster string, outcome apply.Outcome) {
 	s.board.UpdateStep(cluster, recording.StepOf(outcome))
 
 	level := slog.LevelDebug
-	if outcome.State == apply.Done && s.repo.Load() != nil { // quorate apply, which has no repository, prints its steps itself
+	if outcome.State == apply.Done && s.term.Load() != nil { // quorate apply, which has no term, prints its steps itself
 		level = slog.LevelInfo
 	}
 	s.log.Log(context.Background(), level, "step",
@@ -212,8 +216,8 @@ func (s *Service) onStep(cluster string, outcome apply.Outcome) {
 
 // logUnsavedClaims logs an error from saving the registry. A warning is enough, because the claims are still in memory and in the
 // state stores.
-func (r *repository) logUnsavedClaims(err error) {
+func (t *term) logUnsavedClaims(err error) {
 	if err != nil {
-		r.log.Warn("cannot save the claims of clusters", "error", err)
+		t.service.log.Warn("cannot save the claims of clusters", "error", err)
 	}
 }

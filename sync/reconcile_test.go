@@ -18,12 +18,12 @@ func TestOnlyTheHeadOfAReachableRepositoryIsConfirmed(t *testing.T) {
 	r := commits.follow(t, gitrepo.Config{})
 	wantWait := func(commit string, want condition.MessageID) {
 		t.Helper()
-		err := (gitSource{repo: r}).ConfirmCommit(t.Context(), commit)
+		err := (gitSource{term: r}).ConfirmCommit(t.Context(), commit)
 		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.MessageID != want {
 			t.Errorf("ConfirmCommit() = %v, want a wait with %s", err, want)
 		}
 	}
-	if err := (gitSource{repo: r}).ConfirmCommit(t.Context(), commits.newer); err != nil {
+	if err := (gitSource{term: r}).ConfirmCommit(t.Context(), commits.newer); err != nil {
 		t.Errorf("the head is not confirmed: %v", err)
 	}
 	wantWait(commits.older, condition.CommitSuperseded)
@@ -37,7 +37,7 @@ func TestOnlyTheHeadOfAReachableRepositoryIsConfirmed(t *testing.T) {
 func TestAnotherServiceFindsTheClustersAccountInGit(t *testing.T) {
 	const cluster = "c0.example.com"
 	commits := newTwoCommits(t)
-	err := commits.follow(t, gitrepo.Config{}).audit.Record(t.Context(), audit.Record{
+	err := commits.follow(t, gitrepo.Config{}).out.Audit.Record(t.Context(), audit.Record{
 		Cluster:  cluster,
 		Commit:   commits.newer,
 		Identity: &audit.Identity{Account: "111111111111", Region: "us-east-1", VPC: "vpc-1"},
@@ -45,7 +45,7 @@ func TestAnotherServiceFindsTheClustersAccountInGit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := gitSource{repo: commits.follow(t, gitrepo.Config{})}.AuditedIdentity(t.Context(), cluster)
+	got, err := gitSource{term: commits.follow(t, gitrepo.Config{})}.AuditedIdentity(t.Context(), cluster)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,7 @@ func TestRemovingAFolderSucceedsOnlyAfterDeletionFinished(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				env := &testEnv{planned: teardownPlan(t, c.remaining...)}
 				env.branch.push("a", map[string]string{"prod": manifestWithDeletion()})
-				startController(t, env)
+				startLoop(t, env)
 				expectRunsAfter(t, env, time.Second, "a ha.example.com")
 				env.branch.push("b", map[string]string{"other": manifestNamed("other.example.com")})
 				expectRunsAfter(t, env, time.Minute, "b other.example.com")

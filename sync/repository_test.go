@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -24,11 +23,8 @@ func TestOnlyAPushToTheFollowedRefWakesTheSchedule(t *testing.T) {
 		"a branch named like the tag": {gitrepo.Config{Tag: "v1"}, "refs/heads/v1", schedule.Poll},
 		"an event without a ref":      {gitrepo.Config{Commit: strings.Repeat("a", 40)}, "", schedule.Poll},
 	} {
-		r := &repository{checkout: checkout{RepositoryConfig: RepositoryConfig{Git: c.follows}, log: slog.New(slog.DiscardHandler)}}
-		var err error
-		if r.schedule, err = schedule.New(schedule.Config{Poll: time.Hour}); err != nil {
-			t.Fatal(err)
-		}
+		c.follows.URL = "/srv/git/clusters"
+		r := openRealTerm(t, Config{Repository: RepositoryConfig{Git: c.follows}, Schedule: schedule.Config{Poll: time.Hour}})
 		r.handleWebhook(host.WebhookEvent{Ref: c.pushed})
 		for trigger := range r.schedule.Triggers(t.Context()) {
 			if trigger.Reason != c.want {

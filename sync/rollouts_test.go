@@ -51,16 +51,16 @@ func TestTheAuditLogAddsAPullRequestThatTheHostNamesLate(t *testing.T) {
 	}
 
 	late := &lateHost{}
-	tracker := rollouts.Open(doc, r.log, func(string, []rollouts.Record) {})
+	tracker := rollouts.Open(doc, r.service.log, func(string, []rollouts.Record) {})
 	newPublisher := func() *rollouts.Publisher { // a new one asks the host at once
-		return &rollouts.Publisher{Tracker: tracker, Host: late, Approvals: r.rollouts.Approvals, AuditLog: r.audit, Log: r.log}
+		return &rollouts.Publisher{Tracker: tracker, Host: late, Approvals: r.out.Rollouts.Approvals, AuditLog: r.out.Audit, Log: r.service.log}
 	}
 	newPublisher().FindPullRequests(t.Context(), record)
 
 	late.isIndexed = true
 	record, _ = tracker.Latest("ha")
 	newPublisher().FindPullRequests(t.Context(), record)
-	if err := r.audit.Flush(t.Context()); err != nil {
+	if err := r.out.Audit.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 

@@ -70,7 +70,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 		type states = map[string]commitstatus.State
 		const upToDate = "success: 40 clusters up to date"
 		env.branch.push("a", maps.Clone(files))
-		startController(t, env)
+		startLoop(t, env)
 		time.Sleep(time.Minute)
 
 		files[one] += "# edited\n"
@@ -81,7 +81,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 		expect("no cluster is touched", "c", upToDate, states{})
 		env.stop()
 		synctest.Wait()
-		startController(t, env)
+		startLoop(t, env)
 		expect("after a restart", "c", upToDate, states{})
 
 		setResult(two, func() reconcile.Result {

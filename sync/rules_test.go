@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -35,6 +34,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -52,7 +52,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite what the service says in the scripts")
 
-// Each script in testdata/rules drives a controller that runs real reconciles against a fake AWS. An unindented line is a
+// Each script in testdata/rules drives the loop, which runs real reconciles against a fake AWS. An unindented line is a
 // command: a user's action, or the passing of time. The indented lines below it are the commit statuses that the command is
 // expected to change, each with the time on the fake clock. [scriptEnv.runCommand] lists the commands.
 func TestRuleScripts(t *testing.T) {
@@ -112,8 +112,9 @@ func runScript(t *testing.T, file string) {
 	}
 }
 
-// scriptEnv runs a controller for a script, and fakes its repository, its Git host and AWS.
+// scriptEnv runs the loop for a script, and fakes its repository, its Git host and AWS.
 type scriptEnv struct {
+	manifests.Repository
 	backend   *fakeAWS
 	settings  gosync.Map // by state store key
 	t         *testing.T
@@ -341,15 +342,6 @@ func (e *scriptEnv) Post(_ context.Context, s commitstatus.Status) error {
 }
 
 func (e *scriptEnv) startService() {
-	sched, err := schedule.New(schedule.Config{Poll: time.Minute, WaitInterval: 5*time.Minute + 7*time.Second, Drift: "@every 10m", Rand: func() float64 { return 0 }})
-	if err != nil {
-		e.t.Fatal(err)
-	}
-	progress := promotion.New(promotion.Config{
-		History: e,
-		State:   statetest.Document(e.t, e.stateFile),
-		Log:     slog.New(slog.DiscardHandler),
-	})
 	if e.backend == nil {
 		e.backend = &fakeAWS{scriptEnv: e}
 	}
@@ -357,8 +349,10 @@ func (e *scriptEnv) startService() {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	run := func(ctx context.Context, t task) reconcile.Result {
-		return reconciler.Run(ctx, reconcile.Request{Cluster: t.cluster, Commit: t.commit, Skip: t.skipErr, Source: sourceWithRules{promotion: progress}, Lease: &lease.Lease{}})
+	var opened *term
+	run := func(ctx context.Context, req reconcile.Request) reconcile.Result {
+		req.Source, req.Lease = sourceWithRules{promotion: opened.promotion}, &lease.Lease{}
+		return reconciler.Run(ctx, req)
 	}
 	plan := func(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
 		planner, _ := e.backend.Planner(ctx, c)
@@ -366,11 +360,11 @@ func (e *scriptEnv) startService() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	e.stop, e.done = stop, make(chan struct{})
-	s := newController(withStandaloneDefaults(e.t, controllerConfig{
-		Repository: e, Poster: e, Auditor: e, Schedule: sched, Posted: &fakePoster{}, Promotion: progress, Log: slog.New(slog.DiscardHandler),
-		Backend: &fakeBackend{run: run, plan: plan, unenforced: condition.Of(condition.ApprovalsNeedHost)},
-	}))
-	go func() { defer close(e.done); s.Run(ctx) }()
+	intervals := schedule.Config{Poll: time.Minute, WaitInterval: 5*time.Minute + 7*time.Second, Drift: "@every 10m", Rand: func() float64 { return 0 }}
+	opened = openFakeTerm(e.t, Config{Schedule: intervals}, fakes{
+		session: statetest.Session(e.t, filepath.Dir(e.stateFile)), repository: e, poster: e, posted: &fakePoster{}, auditor: e, run: run, plan: plan,
+	})
+	go func() { defer close(e.done); opened.loop(ctx) }()
 }
 
 func (e *scriptEnv) cluster(name string) *fakeCluster {

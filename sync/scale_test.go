@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http/cgi"
 	"net/http/httptest"
 	"os"
@@ -20,9 +19,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/outbox"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
@@ -91,39 +88,63 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// A fleet is a controller with real Git input and real documents. Its clusters are always up to date.
-type fleet struct {
-	*controller
-	session  *state.Session
+// A largeFleet is a term with real Git input and real documents. Its clusters are always up to date.
+type largeFleet struct {
+	*term
 	stateDir string
 	poster   *fakePoster
 	statuses *commitstatus.Sender
+
+	pollErr error
+	// turns counts the reconciles that were queued. They run only during a check.
+	turns      int
+	isChecking bool
 }
 
-func newFleet(t testing.TB, url string) fleet {
-	f := fleet{stateDir: t.TempDir(), poster: &fakePoster{}}
-	f.session = statetest.Session(t, f.stateDir)
-	open := func(name string) *state.Document { return must(f.session.Open(name + ".json")) }
-	git, log := must(manifests.OpenBranch(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
-	f.statuses = commitstatus.NewSender(commitstatus.Config{State: open("statuses"), Next: f.poster, Outbox: outbox.New()})
-	rules := promotion.New(promotion.Config{History: git, State: open("promotion"), Log: log})
-	claims := identity.OpenRegistry(open("registry"))
-	f.controller = newController(withStandaloneDefaults(t, controllerConfig{
-		Repository: git, Poster: f.statuses, Posted: f.statuses, Inventory: open("clusters"), Promotion: rules, Log: log,
-		Schedule: must(schedule.New(schedule.Config{})),
-		Auditor:  audit.Open(audit.Config{Outbox: outbox.New(), State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }}),
-		Backend: &fakeBackend{run: func(_ context.Context, t task) reconcile.Result {
-			return built(reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Cluster: t.cluster}, Err: claims.RecordAccepted(t.cluster)})
-		}},
-	}))
+func newFleet(t testing.TB, url string) *largeFleet {
+	f := &largeFleet{stateDir: t.TempDir(), poster: &fakePoster{}}
+	session := statetest.Session(t, f.stateDir)
+	open := func(name string) *state.Document { return must(session.Open(name + ".json")) }
+	f.statuses = commitstatus.NewSender(commitstatus.Config{State: open("posted"), Next: f.poster, Outbox: outbox.New()})
+	f.term = openFakeTerm(t, Config{Listeners: Listeners{OnPoll: func(_ string, err error) { f.pollErr = err }}}, fakes{
+		session:    session,
+		repository: must(manifests.OpenBranch(gitrepo.Config{URL: url, Dir: t.TempDir()})),
+		poster:     f.statuses,
+		posted:     f.statuses,
+		auditor:    audit.Open(audit.Config{Outbox: outbox.New(), State: open("records"), Write: func(context.Context, func(audit.Tree) error) error { return nil }}),
+		run: func(_ context.Context, req reconcile.Request) reconcile.Result {
+			return built(reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Cluster: req.Cluster}, Err: f.claims.RecordAccepted(req.Cluster)})
+		},
+	})
+
+	t.Cleanup(f.fleet.Close)
+	go func() {
+		for turn := range f.fleet.Turns() {
+			f.turns++
+			if f.isChecking {
+				f.reconcile(turn.Context, turn)
+			}
+			turn.End()
+		}
+	}()
 	return f
 }
 
+// countChanged polls, and returns how many clusters that has queued. It does not reconcile them.
+func (f *largeFleet) countChanged(ctx context.Context) (int, error) {
+	f.turns, f.isChecking = 0, false
+	f.poll(ctx, schedule.Poll)
+	f.fleet.Wait()
+	return f.turns, f.pollErr
+}
+
 // check reconciles all clusters sequentially.
-func (f fleet) check(ctx context.Context, reason schedule.Reason) {
-	for _, m := range f.set.clusters {
-		f.reconcileAndReport(ctx, m, reason)
+func (f *largeFleet) check(ctx context.Context, reason schedule.Reason) {
+	f.isChecking = true
+	for name := range f.fleet.Clusters() {
+		f.fleet.Enqueue(ctx, name, reason)
 	}
+	f.fleet.Wait()
 	_ = f.statuses.Flush(ctx)
 	_ = f.session.Flush()
 }
@@ -139,10 +160,10 @@ func heapMiB() float64 {
 func TestACheckOfUnchangedClustersWritesNothing(t *testing.T) {
 	repo := newLargeRepository(t, 3, 0)
 	f := newFleet(t, repo.dir)
-	must(f.poller.poll(t.Context()))
+	must(f.countChanged(t.Context()))
 	f.check(t.Context(), schedule.Poll)
 	repo.commit("main", "main", map[string]string{"README.md": "no cluster"})
-	must(f.poller.poll(t.Context()))
+	must(f.countChanged(t.Context()))
 	posted := len(f.poster.posted)
 	if err := os.RemoveAll(f.stateDir); err != nil {
 		t.Fatal(err)
@@ -151,7 +172,7 @@ func TestACheckOfUnchangedClustersWritesNothing(t *testing.T) {
 	if written, _ := filepath.Glob(filepath.Join(f.stateDir, "*")); len(written) > 0 || len(f.poster.posted) > posted {
 		t.Errorf("wrote %v and posted %v, want nothing", written, f.poster.posted[posted:])
 	}
-	if got := f.poster.last("quorate/apply"); got.Commit != f.set.head.Hash || got.Description != "3 clusters up to date" {
+	if got := f.poster.last("quorate/apply"); got.Commit != f.fleet.Commit() || got.Description != "3 clusters up to date" {
 		t.Errorf("roll-up status = %+v, want 3 clusters up to date on the head commit", got)
 	}
 }
@@ -161,12 +182,12 @@ func BenchmarkLargeRepository(b *testing.B) {
 	const clusters = 1000
 	repo := newLargeRepository(b, clusters, 50_000)
 	url := repo.serveHTTP()
-	poll := func(b *testing.B, f fleet, want int) {
-		if changed, err := f.poller.poll(b.Context()); err != nil || len(changed) != want {
-			b.Fatalf("%d clusters changed, want %d: %v", len(changed), want, err)
+	poll := func(b *testing.B, f *largeFleet, want int) {
+		if changed, err := f.countChanged(b.Context()); err != nil || changed != want {
+			b.Fatalf("%d clusters changed, want %d: %v", changed, want, err)
 		}
 	}
-	commit := func(b *testing.B, f fleet) {
+	commit := func(b *testing.B, f *largeFleet) {
 		for b.Loop() {
 			b.StopTimer()
 			repo.changeCluster("main")
@@ -175,7 +196,7 @@ func BenchmarkLargeRepository(b *testing.B) {
 		}
 	}
 	b.Run("first-poll", func(b *testing.B) {
-		var f fleet
+		var f *largeFleet
 		before := heapMiB()
 		for b.Loop() {
 			f = newFleet(b, url)

@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/metrics"
@@ -35,8 +34,6 @@ type Service struct {
 	access     *access.Provider
 	reconciler *reconcile.Reconciler
 	elector    *leader.Elector
-	// healthProbes runs the health probes, separately from the reconciles.
-	healthProbes *queue.Queue
 
 	health  *web.Health
 	board   *web.Board
@@ -45,8 +42,8 @@ type Service struct {
 
 	receivers *notify.Source
 
-	// repo is replaced each time that this service becomes the leader.
-	repo atomic.Pointer[repository]
+	// term points to the running term, or to nil.
+	term atomic.Pointer[term]
 }
 
 // New builds the service. The quorate command, the demo, the chaos suite and the scenario tests all call it. It touches
@@ -72,8 +69,7 @@ func New(cfg Config) (*Service, error) {
 		plans:   web.NewPlans(filepath.Join(cfg.StateDir, "plans"), cfg.Log),
 		metrics: metrics.New(cfg.Version),
 
-		receivers:    &notify.Source{File: cfg.NotifyFile, Extra: cfg.Receivers, Log: cfg.Log},
-		healthProbes: queue.New(healthWorkers),
+		receivers: &notify.Source{File: cfg.NotifyFile, Extra: cfg.Receivers, Log: cfg.Log},
 	}
 
 	cfg.Access.ReadOnly = cfg.PlanOnly
@@ -209,82 +205,37 @@ func (s *Service) serve(ctx context.Context) error {
 	return nil
 }
 
-// runTerm waits until this service is the leader, and runs the repository until it loses the leadership or ctx ends.
+// runTerm waits until this service is the leader, and runs a term until it loses the leadership or ctx ends.
 func (s *Service) runTerm(ctx context.Context) error {
 	ctx, election := watchdog.Begin(ctx, "leader election")
 	defer election.End()
 
 	cache := state.NewSession(ctx, state.SessionConfig{CacheDir: s.cfg.StateDir, Log: s.log})
 	defer cache.Close()
-	repo, err := s.openRepository(cache)
+	t, err := s.openTerm(ctx, cache)
 	if err != nil {
 		return err
 	}
 	if s.cfg.PlanOnly { // a plan-only service disturbs no other and cannot write to S3, so it skips the election
-		return s.runRepository(ctx, repo)
+		return t.run(ctx)
 	}
 
-	term := s.awaitLeadership(ctx, repo)
-	if term == nil {
+	leadership := s.awaitLeadership(ctx, t)
+	if leadership == nil {
 		return nil
 	}
-	defer term.End(ctx)
+	defer leadership.End(ctx)
 
-	// Reopen the repository with the previous leader's state. If that cannot be read, a standby may do better.
-	repo, err = s.openRepository(term.State)
+	// Reopen the term with the previous leader's state. If that cannot be read, a standby may do better.
+	t, err = s.openTerm(leadership.Context, leadership.State) //nolint:contextcheck // that context derives from ctx
 	if err != nil {
-		term.Resign(err)
+		leadership.Resign(err)
 		return nil
 	}
 
-	defer repo.publisher.Clear()
-	term.Monitor(repo.selfCheck(repo.pollAsLeader))
-	return s.runRepository(term.Context, repo) //nolint:contextcheck // the term's context derives from ctx
-}
-
-// runRepository runs the outbox, the webhook handler and the repository until ctx ends.
-func (s *Service) runRepository(ctx context.Context, repo *repository) error {
-	defer repo.leases.ReleaseAll(ctx)
-	defer repo.git.Close()
-
-	// The outbox must run until the last reconcile has finished.
-	delivering, stopOutbox := context.WithCancel(context.WithoutCancel(ctx))
-	var outbox sync.WaitGroup
-	outbox.Go(func() { repo.outbox.Run(delivering) })
-	defer outbox.Wait()
-	defer stopOutbox()
-
-	s.repo.Store(repo)
-	defer s.repo.Store(nil)
-	if !s.cfg.PlanOnly {
-		s.board.SetJournal(repo.audit.Log)
-		defer s.board.SetJournal(web.NoJournal{})
-	}
-
-	if s.elector.OnlyMonitors() {
-		_, why := s.elector.Lease()
-		s.log.Warn("this service only monitors the clusters, and posts no statuses", "reason", why)
-		s.showStandby(leader.UnknownLeader)
-		repo.runController(ctx)
-
-		// The state store works again. The leader cannot report that, because what this service has notified was never saved.
-		if s.elector.IsDeposed(ctx) {
-			repo.notifier.ResolveFailures()
-		}
-		return nil
-	}
-
-	s.showLeading(repo)
-	if s.cfg.WebhookAddress != "" {
-		hooks, err := newWebhookHandler(repo.RepositoryConfig, repo.handleWebhook, s.log)
-		if err != nil {
-			return err
-		}
-		s.elector.Webhooks.SetHandler(hooks)
-	}
-
-	repo.run(ctx)
-	return nil
+	defer t.out.Publisher.Clear()
+	leadership.Monitor(t.selfCheck(t.pollAsLeader))
+	return t.run(leadership.Context) //nolint:contextcheck // that context derives from ctx
 }
 
 // lockStateDir waits until no other service uses the state directory, so a successor may start before its predecessor

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
-func newService(t *testing.T, cfg Config) *Service {
+func newService(t testing.TB, cfg Config) *Service {
 	t.Helper()
 	cfg.StateDir, cfg.Log = cmp.Or(cfg.StateDir, t.TempDir()), cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	s, err := New(cfg)

@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
@@ -28,7 +27,7 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 
 	// First check that the manifests use no S3 folder, name or AWS resource of another cluster, because the lease is written to
 	// the state store that they name. If that cannot be checked, the plan reports why.
-	if survey, err := s.surveyClaims(ctx, c); err == nil {
+	if survey, err := s.access.SurveyClaims(ctx, c); err == nil {
 		if err := survey.Check(c, nil); err != nil {
 			return nil, err
 		}
@@ -79,12 +78,3 @@ func (s *Session) CleanUp(ctx context.Context, c desired.Cluster) error {
 
 // Access returns the provider of the service's clients.
 func (s *Service) Access() *access.Provider { return s.access }
-
-// surveyClaims reads the state stores to find which of a cluster's claims are new, and which other clusters already have them.
-func (s *Service) surveyClaims(ctx context.Context, c desired.Cluster) (identity.Survey, error) {
-	planner, err := s.access.Planner(ctx, c)
-	if err != nil {
-		return identity.Survey{}, err
-	}
-	return planner.Identity.SurveyClaims(ctx, c)
-}

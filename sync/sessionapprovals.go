@@ -15,7 +15,6 @@ import (
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/review/proposals"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/state"
 )
 
 // JudgeLocal says whether a command may apply its manifests. If they need approvals or have no past, and repo has a URL, it first
@@ -32,7 +31,7 @@ func (s *Service) JudgeLocal(ctx context.Context, local authorization.Local, rep
 		if err != nil {
 			return authorization.LocalVerdict{}, err
 		}
-		return authorization.JudgeLocal(ctx, review.NewMerges(review.Config{Planner: planner}, nil), stored, local)
+		return authorization.JudgeLocal(ctx, review.NewMerges(review.Config{Planner: planner}), stored, local)
 	}
 
 	verdict, err := judge()
@@ -42,7 +41,7 @@ func (s *Service) JudgeLocal(ctx context.Context, local authorization.Local, rep
 	}
 
 	// A Git host that cannot answer is a refusal, so that the ID is a way out.
-	cluster, book, err := s.judgeBranch(ctx, local, repo, planner)
+	clusterLacks, rulesLack, err := s.judgeBranch(ctx, local, repo, planner)
 	if err != nil {
 		verdict.Missing = "the Git host cannot be asked for approvals: " + err.Error()
 		return verdict, ctx.Err()
@@ -51,10 +50,10 @@ func (s *Service) JudgeLocal(ctx context.Context, local authorization.Local, rep
 	// Say that one push adds a cluster, and an environment without approvals for it. The cluster has no rules stored that would object.
 	verdict, err = judge()
 	switch {
-	case book != "" && !verdict.HasPast:
-		verdict.Missing = book
-	case cluster != "" && verdict.Missing != "":
-		verdict.Missing = cluster
+	case rulesLack != "" && !verdict.HasPast:
+		verdict.Missing = rulesLack
+	case clusterLacks != "" && verdict.Missing != "":
+		verdict.Missing = clusterLacks
 	}
 	return verdict, err
 }
@@ -78,7 +77,7 @@ func (s *Service) FindStoredRules(ctx context.Context, clusters []desired.Cluste
 // judgeBranch stores the verdict for one cluster at the command's commit. It returns what the cluster lacks there, and what the rules do.
 func (s *Service) judgeBranch(
 	ctx context.Context, local authorization.Local, repo RepositoryConfig, planner review.Planner,
-) (cluster, book string, _ error) {
+) (clusterLacks, rulesLack string, _ error) {
 	gitHost, err := openHost(repo, nil, s.log)
 	if err != nil {
 		return "", "", err
@@ -90,30 +89,44 @@ func (s *Service) judgeBranch(
 		return fmt.Sprintf("commit %v: %v", why.Args["commit"], why.Args["why"])
 	}
 
-	err = withScratchMirror(repo, func(branch *manifests.Branch, dir string) error {
-		head, err := branch.Peek(ctx)
+	err = withScratchMirror(repo, func(mirror *manifests.Branch, dir string) error {
+		head, err := mirror.Peek(ctx)
 		if err != nil {
 			return err
 		}
-		if isMerged, err := branch.IsDescendant(head, local.Commit); !isMerged {
+		if isMerged, err := mirror.IsDescendant(head, local.Commit); !isMerged {
 			return cmp.Or(err, fmt.Errorf("the manifests are not from a commit of %s", repo.Git.DescribeRef()))
 		}
 
-		pulls, err := branch.OpenPulls(filepath.Join(dir, "proposals"), "")
+		pulls, err := mirror.OpenPulls(filepath.Join(dir, "proposals"), "")
 		if err != nil {
 			return err
 		}
 		merges := review.NewMerges(review.Config{
 			Host: gitHost, Repository: pulls, Branch: repo.branch(), Planner: planner, Shown: review.NoShownPlans(), Log: s.log,
-		}, nil)
-		command := commandCheck{local: local, access: s.access, reader: &manifests.Reader{Repository: branch, Expand: access.ExpandTemplates(ctx)}}
-		check := authorization.New(authorization.Config{History: branch, Service: command, Reviews: merges, IsCommand: true, Log: s.log})
+		})
+		reader := &manifests.Reader{Repository: mirror, Expand: access.ExpandTemplates(ctx)}
+		store := local.Manifests.Cluster.StateStore() // it may be from --state-store
+		check := authorization.New(authorization.Config{
+			History:         mirror,
+			Reviews:         merges,
+			Manifests:       reader,
+			StateStore:      store,
+			ClusterStore:    s.access.ClusterStore,
+			ChangesExisting: func(context.Context, desired.Cluster) (bool, error) { return local.ChangesExisting, nil },
+			// A command has checked the claims before it took the lease.
+			HasClaimConflict: func(context.Context, desired.Cluster) bool { return false },
+			LastAudited:      func(context.Context, string) (string, error) { return "", nil },
+			OnlyMonitors:     func() bool { return false },
+			IsCommand:        true,
+			Log:              s.log,
+		})
 
-		pass := check.Begin(ctx, local.Commit)
-		if book = describe(pass.RulesHold); book != "" {
-			book = rules.File + " lacks its approvals as of " + book
+		pass := check.Begin(ctx, local.Commit, nil)
+		if rulesLack = describe(pass.RulesHold); rulesLack != "" {
+			rulesLack = rules.File + " lacks its approvals as of " + rulesLack
 		}
-		units, err := command.ReadUnits(local.Commit, pass.Rules.StateStore)
+		units, err := reader.At(local.Commit, cmp.Or(pass.Rules.StateStore, store))
 		if err != nil {
 			return err
 		}
@@ -124,40 +137,9 @@ func (s *Service) judgeBranch(
 			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(other desired.Cluster) bool { return other.Name != name })
 			units[path] = unit
 		}
-		cluster = describe(pass.Finish(ctx, units)[name].Reason)
+		holds, _ := pass.Finish(ctx, units) // a command has no record of its own
+		clusterLacks = describe(holds[name].Reason)
 		return ctx.Err()
 	})
-	return cluster, book, err
+	return clusterLacks, rulesLack, err
 }
-
-// commandCheck implements [authorization.Service] for the one cluster of a command.
-type commandCheck struct {
-	local  authorization.Local
-	access *access.Provider
-	reader *manifests.Reader
-}
-
-func (c commandCheck) ReadUnits(commit, store string) (map[string]manifests.Unit, error) {
-	return c.reader.At(commit, cmp.Or(store, c.local.Manifests.Cluster.StateStore())) // the second may be from --state-store
-}
-
-func (c commandCheck) ReadAllUnits(commit, store string) (map[string]manifests.Unit, error) {
-	return c.ReadUnits(commit, store)
-}
-
-func (commandCheck) LastApplied(context.Context, string) (string, error) { return "", nil }
-
-func (c commandCheck) ChangesExisting(context.Context, desired.Cluster) (bool, error) {
-	return c.local.ChangesExisting, nil
-}
-
-func (c commandCheck) ClusterStore(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
-	return c.access.ClusterStore(ctx, cluster)
-}
-
-func (commandCheck) OnlyMonitors() bool { return false }
-
-// HasClaimConflict returns false, because a command has checked the claims before it took the lease.
-func (commandCheck) HasClaimConflict(context.Context, desired.Cluster) bool { return false }
-
-func (commandCheck) SaveAuthorized(authorization.Record) {}

@@ -25,26 +25,22 @@ func (b branchWithFolders) Units(commit, dir string) (layout.Listing, error) {
 	return listing, err
 }
 
-// newShard returns a controller for one folder of the branch. The shard is named after the folder.
-func newShard(t *testing.T, env *testEnv, folder string) *controller {
+// newShard returns a term for one folder of the branch. The shard is named after the folder.
+func newShard(t *testing.T, env *testEnv, folder string) *term {
 	t.Helper()
-	sched, err := schedule.New(schedule.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg := env.config(t, sched)
-	cfg.Repository = branchWithFolders{&env.branch}
-	cfg.Inventory = newDocument(t)
-	cfg.Path = folder
-	cfg.Shard = folder
-	return newController(cfg)
+	outside := env.fakes(t)
+	outside.session = statetest.Session(t, t.TempDir())
+	outside.repository = branchWithFolders{&env.branch}
+	return openFakeTerm(t, Config{Repository: RepositoryConfig{Path: folder}, Shard: folder}, outside)
 }
 
 func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
-	book := promotion.Rulebook{Rules: rules.Rules{Environments: []rules.Environment{
-		{Name: "dev", Paths: []string{"*/dev/**"}},
-		{Name: "prod", Paths: []string{"*/prod/**"}, After: []string{"dev"}},
-	}}}
+	const environments = `apiVersion: quorate.dev/v1
+kind: Rules
+environments:
+- {name: dev, paths: ["*/dev/**"]}
+- {name: prod, paths: ["*/prod/**"], after: [dev]}
+`
 	valid := manifestNamed("other.example.com")
 	for name, c := range map[string]struct {
 		folder, manifest string
@@ -58,17 +54,20 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			const cluster = "prod.example.com"
-			env := &testEnv{}
+			env := &testEnv{branch: fakeBranch{rules: environments}}
 			env.branch.push("a", map[string]string{"east/prod": manifestNamed(cluster), c.folder: c.manifest})
 			east := newShard(t, env, "east")
-			head, err := east.poller.readAuthorized(t.Context(), env.branch.head.Hash, book)
-			if err != nil {
-				t.Fatal(err)
-			}
-			east.poller.acceptCommit(t.Context(), env.branch.head, head)
-			got := east.cfg.Promotion.Decide(promotion.Request{
+			t.Cleanup(east.fleet.Close)
+			go func() {
+				for turn := range east.fleet.Turns() {
+					turn.End() // no cluster is reconciled
+				}
+			}()
+
+			east.poll(t.Context(), schedule.Poll)
+			got := east.promotion.Decide(promotion.Request{
 				Cluster:    cluster,
-				Digest:     east.set.clusters[cluster].want.SpecDigest,
+				Digest:     east.fleet.Clusters()[cluster].SpecDigest,
 				Commit:     env.branch.head.Hash,
 				NeededSlot: rules.QuorumSlot,
 			})
@@ -82,15 +81,15 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 func TestShardRefusesACopyOfAnotherShardsCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
-		east, west := newShard(t, env, "east"), newShard(t, env, "west")
+		east, west := reconcileQueued(t, newShard(t, env, "east")), reconcileQueued(t, newShard(t, env, "west"))
 		one, two := manifestNamed("one.example.com"), manifestNamed("two.example.com")
 		env.branch.push("a", map[string]string{"east/one": one, "west/two": two})
-		east.pollAndEnqueue(t.Context(), schedule.Poll)
+		east.poll(t.Context(), schedule.Poll)
 		expectRunsAfter(t, env, 0, "a one.example.com")
 
 		env.branch.push("b", map[string]string{"east/one": one, "west/two": two, "west/copy": one})
-		east.pollAndEnqueue(t.Context(), schedule.Poll)
-		west.pollAndEnqueue(t.Context(), schedule.Poll)
+		east.poll(t.Context(), schedule.Poll)
+		west.poll(t.Context(), schedule.Poll)
 		expectRunsAfter(t, env, 0, "b two.example.com")
 		for name, want := range map[string]commitstatus.State{
 			"quorate/apply@east":          commitstatus.Success,
@@ -106,15 +105,7 @@ func TestShardRefusesACopyOfAnotherShardsCluster(t *testing.T) {
 
 func TestShardsShareALeaderOnlyForTheSameFolder(t *testing.T) {
 	sourceOf := func(folder string) string {
-		s := newService(t, Config{Repository: RepositoryConfig{
-			Git:  gitrepo.Config{URL: "/srv/git/clusters"},
-			Path: folder,
-		}})
-		r, err := s.openRepository(statetest.Session(t, s.cfg.StateDir))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return r.checkout.sourceID()
+		return openRealTerm(t, Config{Repository: RepositoryConfig{Git: gitrepo.Config{URL: "/srv/git/clusters"}, Path: folder}}).sourceID()
 	}
 	for folder, want := range map[string]bool{"./east/": true, "west": false, "": false} {
 		if got := sourceOf(folder) == sourceOf("east"); got != want {

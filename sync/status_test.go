@@ -78,7 +78,7 @@ func (n *fakeNotes) Put(path string, data []byte) error {
 
 func (n *fakeNotes) EditNote(string, func(string) string) error { return nil }
 
-// statusFixture runs successive controllers for one cluster, whose reconcile results the test sets.
+// statusFixture runs successive loops for one cluster, whose reconcile results the test sets.
 type statusFixture struct {
 	*testEnv
 	t      *testing.T
@@ -87,14 +87,14 @@ type statusFixture struct {
 
 const statusCluster = "one.example.com"
 
-// takeOver stops the running controller, and starts one that shares only Git with it.
+// takeOver stops the running loop, and starts one that shares only Git with it.
 func (f *statusFixture) takeOver() {
 	if f.stop != nil {
 		f.stop()
 		synctest.Wait()
 	}
 	f.auditor = f.remote.openAuditLog(f.t)
-	startController(f.t, f.testEnv)
+	startLoop(f.t, f.testEnv)
 	time.Sleep(time.Minute)
 }
 

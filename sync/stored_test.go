@@ -8,7 +8,5 @@ import (
 )
 
 func TestStoredFormats(t *testing.T) {
-	formattest.CheckInSession(t, "head.json", savedHead{})
-	formattest.CheckInSession(t, "clusters.json", map[string]inventoryEntry{})
 	formattest.CheckInSession(t, "cluster-claims.json", map[string]desired.Claims{})
 }

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/web"
 )
@@ -56,17 +55,4 @@ func serviceNameSuffixes(address net.Addr) []string {
 		return nil
 	}
 	return []string{".svc", ".svc.cluster.local"}
-}
-
-// publishPlan stores the page of a pull request's plan. It returns the public URLs of the plan for this cluster and of the plans
-// for all clusters. Both are empty if the UI has no public URL.
-func (s *Service) publishPlan(page render.Page) (clusterURL, overviewURL string) {
-	if s.cfg.Web.Address == "" {
-		return "", ""
-	}
-	s.plans.Save(page)
-	if s.cfg.Web.PublicURL == nil {
-		return "", ""
-	}
-	return web.PlanPageURLs(s.cfg.Web.PublicURL, page.Head, page.Cluster)
 }

@@ -53,12 +53,10 @@ func (s *Service) startWebhookServer(ctx context.Context, handler http.Handler) 
 }
 
 // handleWebhook forwards a webhook event to the pull request planner, and polls immediately if the followed ref was pushed.
-func (r *repository) handleWebhook(event host.WebhookEvent) {
-	if r.reviews != nil {
-		r.reviews.HandleWebhook(event)
-	}
-	if event.Ref != "" && event.Ref == r.Git.Ref() {
-		r.log.Info("a webhook announced a push", "follows", r.Git.DescribeRef(), "commit", printable.Shorten(event.After, 40))
-		r.schedule.Wake()
+func (t *term) handleWebhook(event host.WebhookEvent) {
+	t.reviews.HandleWebhook(event)
+	if event.Ref != "" && event.Ref == t.cfg.Git.Ref() {
+		t.service.log.Info("a webhook announced a push", "follows", t.cfg.Git.DescribeRef(), "commit", printable.Shorten(event.After, 40))
+		t.schedule.Wake()
 	}
 }

@@ -96,6 +96,15 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 	return planner, nil
 }
 
+// SurveyClaims reads the state stores to find which of a cluster's claims are new, and which other clusters already have them.
+func (p *Provider) SurveyClaims(ctx context.Context, cluster desired.Cluster) (identity.Survey, error) {
+	planner, err := p.Planner(ctx, cluster)
+	if err != nil {
+		return identity.Survey{}, err
+	}
+	return planner.Identity.SurveyClaims(ctx, cluster)
+}
+
 // OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. Never call it with the manifests of a pull
 // request, which could name any address.
 func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) (planning.UpgradeAPI, error) {

@@ -25,26 +25,6 @@ type History interface {
 	File(commit, path string) ([]byte, error)
 }
 
-// Service is what a check needs of the service that runs it.
-type Service interface {
-	// ReadUnits returns the manifests of a commit in the service's folder, and ReadAllUnits those of the whole repository. store is the
-	// state store of those that name none.
-	ReadUnits(commit, store string) (map[string]manifests.Unit, error)
-	ReadAllUnits(commit, store string) (map[string]manifests.Unit, error)
-	// LastApplied returns the commit that was last applied to a cluster, or "" if none is known.
-	LastApplied(ctx context.Context, cluster string) (string, error)
-	// ChangesExisting reports whether AWS has the cluster already, and these manifests would change it.
-	ChangesExisting(context.Context, desired.Cluster) (bool, error)
-	// ClusterStore opens the cluster's folder of Quorate's state.
-	ClusterStore(context.Context, desired.Cluster) (*state.Store, error)
-	// OnlyMonitors reports whether another process may be the leader. Nothing is written to a cluster's state store then.
-	OnlyMonitors() bool
-	// HasClaimConflict reports whether the manifests name a store or a resource of another cluster.
-	HasClaimConflict(context.Context, desired.Cluster) bool
-	// SaveAuthorized stores the record.
-	SaveAuthorized(Record)
-}
-
 // An Assessor finds the risks of a difference, as for a pull request.
 type Assessor interface {
 	// Assess returns the risks of a change. base is nil for a new cluster. The error wraps [ErrUnrenderable] if kops refuses merged.
@@ -141,8 +121,23 @@ func (b Baseline) Equal(other Baseline) bool {
 // Config holds the dependencies of a [Check].
 type Config struct {
 	History History
-	Service Service
 	Reviews Reviews
+	// Manifests reads the service's folder. AllManifests reads the whole repository, and is needed only if that is more.
+	Manifests, AllManifests *manifests.Reader
+	// StateStore, if set, is the state store of the manifests that name none, under rules that name none either.
+	StateStore string
+
+	// ClusterStore opens the cluster's folder of Quorate's state.
+	ClusterStore func(context.Context, desired.Cluster) (*state.Store, error)
+	// ChangesExisting reports whether AWS has the cluster already, and these manifests would change it.
+	ChangesExisting func(context.Context, desired.Cluster) (bool, error)
+	// HasClaimConflict reports whether the manifests name a store or a resource of another cluster.
+	HasClaimConflict func(context.Context, desired.Cluster) bool
+	// LastAudited returns the commit that the audit log has as the last that was applied to a cluster, or "".
+	LastAudited func(ctx context.Context, cluster string) (string, error)
+	// OnlyMonitors reports whether another process may be the leader. Nothing is written to a cluster's state store then.
+	OnlyMonitors func() bool
+
 	// Record is the one that was last saved. Without one, LastHead is the head that an earlier release has last accepted, if any.
 	Record   Record
 	LastHead string
@@ -229,7 +224,7 @@ func (c *Check) load(ctx context.Context, cluster desired.Cluster) (Stored, erro
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 
-	store, err := c.cfg.Service.ClusterStore(ctx, cluster)
+	store, err := c.cfg.ClusterStore(ctx, cluster)
 	if err != nil {
 		return Stored{}, err
 	}
@@ -292,7 +287,7 @@ func (c *Check) isConfirmed(ctx context.Context, hold Hold) (isConfirmed bool) {
 		return false
 	}
 
-	store, err := c.cfg.Service.ClusterStore(ctx, hold.confirmIn)
+	store, err := c.cfg.ClusterStore(ctx, hold.confirmIn)
 	if err == nil {
 		isConfirmed, err = IsConfirmed(ctx, store, hold.id)
 	}

@@ -223,7 +223,7 @@ func (p *Pass) checkExisting(ctx context.Context, asNew clusterVerdict, paths []
 			return verdict
 		}
 	} else {
-		changes, err := p.check.cfg.Service.ChangesExisting(ctx, asNew.wanted.Cluster)
+		changes, err := p.check.cfg.ChangesExisting(ctx, asNew.wanted.Cluster)
 		if err != nil {
 			asNew.refusal = refusal{commit: p.head, err: fmt.Errorf("find out whether the cluster exists: %w", err)}
 			return asNew
@@ -282,13 +282,13 @@ func (p *Pass) store(ctx context.Context, before past, verdict clusterVerdict) (
 	settled := verdict.settled
 	isKnown := settled.Cluster.ConfigBase != "" && !verdict.entry.MayExist
 	isNeeded := before.stored.Serial != 0 || before.entry.Serial != 0 || verdict.book.hasRules()
-	if !isKnown || !isNeeded || p.check.cfg.Service.OnlyMonitors() {
+	if !isKnown || !isNeeded || p.check.cfg.OnlyMonitors() {
 		return before.stored.Serial, nil
 	}
 
 	// Say that a commit puts dev's configBase inside prod's. Its reconcile refuses that, and nothing must have been written there.
 	isNewPlace := before.stored.Serial == 0 || before.entry.ConfigBase != settled.Cluster.ConfigBase
-	if isNewPlace && p.check.cfg.Service.HasClaimConflict(ctx, settled.Cluster) {
+	if isNewPlace && p.check.cfg.HasClaimConflict(ctx, settled.Cluster) {
 		return before.stored.Serial, nil
 	}
 
@@ -320,7 +320,7 @@ func (p *Pass) store(ctx context.Context, before past, verdict clusterVerdict) (
 		locations = append(locations, old)
 	}
 	for _, location := range locations {
-		store, err := p.check.cfg.Service.ClusterStore(ctx, location)
+		store, err := p.check.cfg.ClusterStore(ctx, location)
 		if err == nil {
 			err = overwrite(ctx, store, next, seen)
 		}

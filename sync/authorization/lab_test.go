@@ -110,7 +110,16 @@ func (l *lab) restart() {
 	if l.branch, err = manifests.OpenBranch(gitrepo.Config{URL: l.dir, Dir: l.t.TempDir()}); err != nil {
 		l.t.Fatal(err)
 	}
-	l.check = New(Config{History: l.branch, Service: l, Reviews: l, Record: l.record, Log: slog.New(slog.DiscardHandler)})
+	l.check = New(Config{
+		History: l.branch, Reviews: l, Manifests: &manifests.Reader{Repository: l.branch},
+		ClusterStore:     l.ClusterStore,
+		ChangesExisting:  l.ChangesExisting,
+		HasClaimConflict: func(context.Context, desired.Cluster) bool { return false },
+		LastAudited:      l.LastAudited,
+		OnlyMonitors:     func() bool { return false },
+		Record:           l.record,
+		Log:              slog.New(slog.DiscardHandler),
+	})
 }
 
 // poll judges the head, and applies what is not held.
@@ -123,13 +132,16 @@ func (l *lab) poll() map[string]Hold {
 	}
 
 	l.check.IsDue(ctx)
-	pass := l.check.Begin(ctx, head.Hash)
-	units, err := l.ReadUnits(head.Hash, "")
+	pass := l.check.Begin(ctx, head.Hash, nil)
+	units, err := l.check.cfg.Manifests.At(head.Hash, "")
 	if err != nil {
 		l.t.Fatal(err)
 	}
 
-	holds := pass.Finish(ctx, units)
+	holds, record := pass.Finish(ctx, units)
+	if record != nil {
+		l.record = *record
+	}
 	for name, cluster := range manifests.Clusters(units) {
 		if _, isHeld := holds[name]; !isHeld && l.check.headRules != nil {
 			l.running[name], l.audited[name] = cluster.Digest, head.Hash
@@ -153,15 +165,7 @@ func versionOf(t *testing.T, name, manifest string) Version {
 	return Version{Cluster: clusters[0], Files: files}
 }
 
-func (l *lab) ReadUnits(commit, store string) (map[string]manifests.Unit, error) {
-	return (&manifests.Reader{Repository: l.branch}).At(commit, store)
-}
-
-func (l *lab) ReadAllUnits(commit, store string) (map[string]manifests.Unit, error) {
-	return l.ReadUnits(commit, store)
-}
-
-func (l *lab) LastApplied(_ context.Context, cluster string) (string, error) {
+func (l *lab) LastAudited(_ context.Context, cluster string) (string, error) {
 	return l.audited[cluster], nil
 }
 
@@ -176,12 +180,6 @@ func (l *lab) ClusterStore(_ context.Context, c desired.Cluster) (*state.Store, 
 	}
 	return state.New(l.buckets[c.StateStore()], c.Name+"/"), nil
 }
-
-func (*lab) OnlyMonitors() bool { return false }
-
-func (*lab) HasClaimConflict(context.Context, desired.Cluster) bool { return false }
-
-func (l *lab) SaveAuthorized(record Record) { l.record = record }
 
 func (*lab) Assess(_ context.Context, base *desired.Cluster, merged desired.Cluster) (assessed Assessment, _ error) {
 	isOpen := func(c desired.Cluster) bool { return strings.Contains(c.Documents()[0], `"sshAccess":["0.0.0.0/0"]`) }

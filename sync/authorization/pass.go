@@ -30,6 +30,8 @@ type Pass struct {
 	check  *Check
 	head   string
 	record Record
+	// applied is the argument of [Check.Begin].
+	applied map[string]string
 	// startErr is set if it is unknown where the branch was last authorized.
 	startErr error
 	// book is the result for the service's rules. headRules are the head's, or nil if they are invalid or headErr is set.
@@ -43,9 +45,9 @@ type Pass struct {
 	books      memo[[2]string, result]
 }
 
-// Begin judges the rules of a head.
-func (c *Check) Begin(ctx context.Context, head string) *Pass {
-	p := &Pass{check: c, head: head, record: Record{Head: c.record.Head, Entries: maps.Clone(c.record.Entries)}}
+// Begin judges the rules of a head. applied has the commit that the service has last applied to each cluster, as far as it knows.
+func (c *Check) Begin(ctx context.Context, head string, applied map[string]string) *Pass {
+	p := &Pass{check: c, head: head, applied: applied, record: Record{Head: c.record.Head, Entries: maps.Clone(c.record.Entries)}}
 	p.headRules, p.headErr = p.readRules(head)
 	if p.record.Head == "" {
 		p.record, p.startErr = p.findStart(ctx)
@@ -103,11 +105,12 @@ func (p *Pass) advanceEntry(entry Entry, judged result) Entry {
 	return entry
 }
 
-// Finish judges the valid clusters among the units of the head, saves what is authorized, and returns the holds by cluster name.
-func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[string]Hold {
+// Finish judges the valid clusters among the units of the head. It returns the holds by cluster name, and the record of what is
+// authorized, which the caller must save. The record is nil if the pass could not advance it.
+func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) (_ map[string]Hold, record *Record) {
 	verdicts := p.judgeClusters(ctx, units)
 	if ctx.Err() != nil {
-		return nil
+		return nil, nil
 	}
 	for name, verdict := range verdicts {
 		if verdict.entry.Commit != "" {
@@ -144,7 +147,7 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[
 	if p.startErr == nil {
 		p.record.Head = p.head
 		c.record = p.record
-		c.cfg.Service.SaveAuthorized(Record{Head: p.head, Entries: maps.Clone(p.record.Entries)})
+		record = &Record{Head: p.head, Entries: maps.Clone(p.record.Entries)}
 	}
 
 	c.mu.Lock()
@@ -154,7 +157,7 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) map[
 	if !isHolding {
 		clear(c.withoutPull)
 	}
-	return holds
+	return holds, record
 }
 
 // scheduleNext notes when a head is to be judged again. A hold is checked less and less often, for as long as the Git host may be slow.

@@ -89,11 +89,16 @@ func (p *Pass) readEntry(name string, entry Entry) (point, error) {
 	return point{Version: *version, commit: entry.Commit}, nil
 }
 
+// readUnits reads the manifests of a commit. It expands their templates, and does not ask kops whether it knows their fields.
+func (cfg Config) readUnits(reader *manifests.Reader, commit, store string) (map[string]manifests.Unit, error) {
+	return reader.AtWith(commit, cmp.Or(store, cfg.StateStore), manifests.Kops{Expand: reader.Expand})
+}
+
 // readCluster returns a cluster at a commit, or nil if that has no valid manifests of it. It may have been in another shard's folder.
 func (p *Pass) readCluster(name, commit, store string) (*Version, error) {
-	service := p.check.cfg.Service
-	for _, readUnits := range []func(commit, store string) (map[string]manifests.Unit, error){service.ReadUnits, service.ReadAllUnits} {
-		units, err := readUnits(commit, store)
+	cfg := p.check.cfg
+	for _, reader := range []*manifests.Reader{cfg.Manifests, cmp.Or(cfg.AllManifests, cfg.Manifests)} {
+		units, err := cfg.readUnits(reader, commit, store)
 		if err != nil && !errors.Is(err, filetree.ErrPathMissing) && !errors.Is(err, gitrepo.ErrTooLarge) {
 			return nil, err
 		}

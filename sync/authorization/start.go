@@ -22,7 +22,7 @@ func (p *Pass) findStart(ctx context.Context) (Record, error) {
 	}
 
 	store := atHead.parseRules().StateStore
-	units, err := cfg.Service.ReadUnits(p.head, store)
+	units, err := cfg.readUnits(cfg.Manifests, p.head, store)
 	if err != nil {
 		return record, err
 	}
@@ -83,12 +83,20 @@ func (p *Pass) hadApprovals() bool {
 	})
 }
 
+// findLastApplied returns the commit that was last applied to a cluster, or "" if none is known.
+func (p *Pass) findLastApplied(ctx context.Context, cluster string) (string, error) {
+	if commit := p.applied[cluster]; commit != "" {
+		return commit, nil
+	}
+	return p.check.cfg.LastAudited(ctx, cluster)
+}
+
 // listApplied returns the commit that was last applied to each cluster, or "" if the mirror has none, and the oldest of them.
 func (p *Pass) listApplied(ctx context.Context, names []string) (applied map[string]string, oldest string, _ error) {
 	cfg := p.check.cfg
 	applied = map[string]string{}
 	for _, name := range names {
-		commit, err := cfg.Service.LastApplied(ctx, name)
+		commit, err := p.findLastApplied(ctx, name)
 		if err != nil {
 			return nil, "", fmt.Errorf("find the commit that was last applied to %s: %w", name, err)
 		}
@@ -139,7 +147,7 @@ func (p *Pass) findEntry(ctx context.Context, name string) (Entry, error) {
 		return unseen, nil
 	}
 
-	commit, err := p.check.cfg.Service.LastApplied(ctx, name)
+	commit, err := p.findLastApplied(ctx, name)
 	if err != nil {
 		return Entry{}, fmt.Errorf("find the commit that was last applied to %s: %w", name, err)
 	}

@@ -1,7 +1,7 @@
 // Package backups checks that a cluster has a recent etcd backup that can be restored.
 //
 // [Client.Load] lists the backups and their stored verification results, without downloading any backup. [Client.VerifyDue]
-// verifies the newest backups, and stores the results. A [Watcher] does so for all clusters of the service.
+// verifies the newest backups, and stores the results.
 package backups
 
 import (
@@ -265,4 +265,17 @@ func appendVerification(history []Verification, latest Verification) []Verificat
 	history = slices.DeleteFunc(slices.Clone(history), func(old Verification) bool { return old.Outcome == Failed })
 	history = append(history, latest)
 	return history[max(0, len(history)-maxHistory):]
+}
+
+// A Summary is the state of one etcd cluster's backups.
+type Summary struct {
+	Etcd string `json:"etcd"`
+	// Newest is when the newest backup was taken, and Checked when one was last verified by a test restore; zero for never.
+	Newest  time.Time `json:"newest,omitzero"`
+	Checked time.Time `json:"checked,omitzero"`
+	// Revision and Keys are what that verification restored. Revision is 0 if it restored nothing.
+	Revision int64 `json:"revision,omitempty"`
+	Keys     int64 `json:"keys,omitempty"`
+	// Problem is set if the backup is missing, stale or corrupt, or could not be verified.
+	Problem string `json:"problem,omitempty"`
 }

@@ -13,14 +13,8 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// History reads files from the repository. gitrepo.Repo implements it.
-type History interface {
-	File(commit, path string) ([]byte, error)
-}
-
 // Config holds the dependencies of a [Promotion].
 type Config struct {
-	History History
 	// State persists the progress of the clusters across restarts.
 	State *state.Document
 	Log   *slog.Logger

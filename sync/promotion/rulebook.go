@@ -22,10 +22,15 @@ type Rulebook struct {
 	Text string
 }
 
-// Read reads the rules at a commit. A commit without quorate.yaml has no rules. An invalid file is reported in Problems. An error
-// means that Git could not be read.
-func (p *Promotion) Read(commit string) (Rulebook, error) {
-	data, err := p.cfg.History.File(commit, rules.File)
+// A History reads files from the repository. [gitrepo.Repo] implements it.
+type History interface {
+	File(commit, path string) ([]byte, error)
+}
+
+// ReadRulebook reads the rules at a commit. A commit without quorate.yaml has no rules. An invalid file is reported in Problems. An
+// error means that Git could not be read.
+func ReadRulebook(history History, commit string) (Rulebook, error) {
+	data, err := history.File(commit, rules.File)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return Rulebook{}, nil

@@ -40,7 +40,7 @@ func (r *Reporter) postApplyStatus(ctx context.Context, commit, cluster string, 
 
 // A Reconcile is one reconcile of a cluster, as the statuses see it. A cluster has one at a time.
 type Reconcile struct {
-	cluster    *Cluster
+	cluster    *clusterState
 	want       desired.Cluster
 	commit     string
 	skipErr    error
@@ -49,9 +49,10 @@ type Reconcile struct {
 
 // Begin returns the Reconcile of a cluster at the head, commit, which is empty if Git has not been read. skipErr, if set, is why there
 // are no manifests to plan. The caller must keep [Reporter.SetHead] from running between its reading of the head and this call.
-func (r *Reporter) Begin(cluster *Cluster, want desired.Cluster, commit string, skipErr error) Reconcile {
+func (r *Reporter) Begin(want desired.Cluster, commit string, skipErr error) Reconcile {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	cluster := r.stateOf(want.Name)
 	return Reconcile{cluster: cluster, want: want, commit: commit, skipErr: skipErr, generation: cluster.generation}
 }
 

@@ -123,7 +123,7 @@ func (r *Reporter) StartRemovalReport(ctx context.Context, commit string, cluste
 	defer r.mu.Unlock()
 	r.removing[cluster.Name] = true
 
-	r.cfg.Tasks.Go(func() {
+	r.removalReports.Go(func() {
 		ctx, report := watchdog.Begin(ctx, "removed clusters")
 		defer report.End()
 
@@ -135,6 +135,9 @@ func (r *Reporter) StartRemovalReport(ctx context.Context, commit string, cluste
 		r.PostRollUp(ctx)
 	})
 }
+
+// Wait returns once the reports of [Reporter.StartRemovalReport] have ended.
+func (r *Reporter) Wait() { r.removalReports.Wait() }
 
 // reportRemovedManifest posts the status of a cluster whose manifests were removed from the branch. It is a success only if the
 // cluster had been deleted before.
@@ -158,7 +161,7 @@ func (r *Reporter) reportRemovedManifest(ctx context.Context, commit string, clu
 
 // checkDeletion asks AWS whether the deletion of a cluster has finished, and returns the status to post.
 func (r *Reporter) checkDeletion(ctx context.Context, cluster desired.Cluster) applyStatus {
-	planned, err := r.cfg.Planner.Plan(ctx, cluster)
+	planned, err := r.cfg.Plan(ctx, cluster)
 	if err != nil {
 		why := apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: ")
 		return newApplyStatus(commitstatus.Error, why)

@@ -11,14 +11,12 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
-type failingPlanner struct{}
-
-func (failingPlanner) Plan(context.Context, desired.Cluster) (planning.Planned, error) {
+func failToPlan(context.Context, desired.Cluster) (planning.Planned, error) {
 	return planning.Planned{}, errors.New("no credentials")
 }
 
 func TestUnobservableClusterIsNotReportedAsDeleted(t *testing.T) {
-	got := New(Config{Planner: failingPlanner{}}).checkDeletion(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}})
+	got := New(Config{Plan: failToPlan}).checkDeletion(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}})
 	if got.state != commitstatus.Error || !strings.Contains(got.text, "no credentials") {
 		t.Errorf("status = %s: %s; want an error that mentions the credentials", got.state, got.text)
 	}

@@ -35,11 +35,6 @@ type Posted interface {
 	Statuses(commit string) []commitstatus.Status
 }
 
-// A Planner computes the plan for a cluster without changing anything.
-type Planner interface {
-	Plan(ctx context.Context, c desired.Cluster) (planning.Planned, error)
-}
-
 // Config configures a [Reporter].
 type Config struct {
 	// Poster is nil for a service that posts nothing.
@@ -53,12 +48,10 @@ type Config struct {
 	Promotion *promotion.Promotion
 	// Auditor, if set, counts the changes that a commit has caused.
 	Auditor audit.Recorder
-	// Planner finds out whether the deletion of a cluster has finished.
-	Planner Planner
+	// Plan computes a plan without changing anything, to find out whether the deletion of a cluster has finished.
+	Plan func(context.Context, desired.Cluster) (planning.Planned, error)
 
-	// Tasks runs the reports that are made in the background.
-	Tasks *sync.WaitGroup
-	Log   *slog.Logger
+	Log *slog.Logger
 }
 
 // A Reporter decides which statuses a commit gets, and posts them. It is safe for concurrent use.
@@ -67,12 +60,15 @@ type Reporter struct {
 	// digests caches the manifest digests of all clusters by [digestKey]. One commit can supersede another for all clusters, and
 	// the earlier commit should then be parsed only once.
 	digests *lru.Cache
+	// removalReports run in the background.
+	removalReports sync.WaitGroup
 
-	// mu also guards the first fields of each [Cluster]. No other lock is taken while it is held.
+	// mu also guards the first fields of each [clusterState]. No other lock is taken while it is held.
 	mu   sync.Mutex
 	head string
-	// members has the clusters of the head, by name, without those whose manifests are gone.
-	members map[string]Member
+	// clusters has all managed clusters by name, and members those whose manifests the head has.
+	clusters map[string]*clusterState
+	members  map[string]Member
 	// removing has the clusters whose removal has not been posted yet.
 	removing map[string]bool
 
@@ -85,12 +81,11 @@ type Reporter struct {
 
 // New returns a Reporter that knows no head yet.
 func New(cfg Config) *Reporter {
-	return &Reporter{cfg: cfg, digests: lru.New(maxDigestCommits), removing: map[string]bool{}}
+	return &Reporter{cfg: cfg, digests: lru.New(maxDigestCommits), clusters: map[string]*clusterState{}, removing: map[string]bool{}}
 }
 
-// A Cluster is what a [Reporter] remembers about one cluster. The caller keeps it, starting with the zero value, for as long as it
-// manages the cluster.
-type Cluster struct {
+// A clusterState is what a [Reporter] remembers about one cluster, until [Reporter.Forget].
+type clusterState struct {
 	// apply and drift are the latest states, whether or not they were posted; empty if there is none yet. text describes apply.
 	apply, drift commitstatus.State
 	text         string
@@ -130,7 +125,6 @@ type Cluster struct {
 
 // A Member describes one of the managed clusters at a new head.
 type Member struct {
-	Cluster *Cluster
 	// Unit is the path of the cluster's manifests. Invalid is set if they have errors, and Removed if they no longer exist.
 	Unit             string
 	Invalid, Removed bool
@@ -138,6 +132,23 @@ type Member struct {
 	Changed, RulesChanged bool
 	// Unfinished is set if an earlier process has not finished applying these manifests. It counts only at the first head.
 	Unfinished bool
+
+	cluster *clusterState
+}
+
+// stateOf returns the state of a cluster, which is zero at first. The caller must hold r.mu.
+func (r *Reporter) stateOf(cluster string) *clusterState {
+	if r.clusters[cluster] == nil {
+		r.clusters[cluster] = &clusterState{}
+	}
+	return r.clusters[cluster]
+}
+
+// Forget drops the state of a cluster that is no longer managed.
+func (r *Reporter) Forget(cluster string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.clusters, cluster)
 }
 
 // SetHead moves to a new head with these clusters, by name, and marks those that the head affects. It posts nothing.
@@ -146,12 +157,13 @@ func (r *Reporter) SetHead(commit string, members map[string]Member) {
 	defer r.mu.Unlock()
 
 	for _, member := range r.members {
-		member.Cluster.removed = true
+		member.cluster.removed = true
 	}
 	r.members = map[string]Member{}
 
 	for name, member := range members {
-		cluster := member.Cluster
+		cluster := r.stateOf(name)
+		member.cluster = cluster
 		cluster.removed = member.Removed
 		if !member.Removed { // a removal has its own status
 			r.members[name] = member
@@ -173,7 +185,7 @@ func (r *Reporter) SetHead(commit string, members map[string]Member) {
 	r.head = commit
 }
 
-func (r *Reporter) isRemoved(cluster *Cluster) bool {
+func (r *Reporter) isRemoved(cluster *clusterState) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return cluster.removed

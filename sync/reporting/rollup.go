@@ -37,12 +37,12 @@ func (r *Reporter) PostRollUp(ctx context.Context) {
 	// countedAsCluster has the status contexts of the invalid manifests whose cluster is in states.
 	countedAsCluster := map[string]bool{}
 	for name, member := range r.members {
-		applyState := member.Cluster.apply
+		applyState := member.cluster.apply
 		if applyState == "" {
 			applyState = commitstatus.Pending
 			status.First = true // a restart must not replace an earlier result
 		}
-		states[name] = worseState(applyState, member.Cluster.drift)
+		states[name] = worseState(applyState, member.cluster.drift)
 		countedAsCluster[manifestsContext(member.Unit)] = member.Invalid
 	}
 	for name := range r.removing {

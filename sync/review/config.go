@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -45,17 +44,6 @@ type Planner interface {
 	Kops(ctx context.Context) manifests.Kops
 }
 
-// BranchState is what the service knows of the branch that it applies.
-type BranchState interface {
-	// Baseline returns what pull requests are compared with where the branch has something that is not authorised.
-	Baseline() authorization.Baseline
-	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
-	// cluster, only those are invalid.
-	Owner(cluster string) string
-	// ListClusters returns what the rules know of each cluster on the branch.
-	ListClusters() []rules.ClusterState
-}
-
 // Statuses delivers commit statuses.
 type Statuses interface {
 	commitstatus.Poster
@@ -88,9 +76,12 @@ type Config struct {
 	// Branch is the branch that the service applies. Pull requests into other branches are ignored.
 	Branch string
 
-	Planner     Planner
-	BranchState BranchState
-	Publisher   Publisher
+	Planner   Planner
+	Publisher Publisher
+	// Owner is that of [manifests.Reader].
+	Owner func(cluster string) string
+	// ListClusters returns what the rules know of each cluster on the branch.
+	ListClusters func() []rules.ClusterState
 	// FindPipeline is nil unless the host is GitLab.
 	FindPipeline host.PipelineFinder
 	// Shown records what reviewers could see when they approved.

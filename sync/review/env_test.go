@@ -483,8 +483,9 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 	cfg := Config{
 		Shown: shown,
 		Host:  d, Repository: d, Branch: "main", Log: slog.New(slog.DiscardHandler),
-		Planner: stubs, BranchState: stubs, Statuses: stubs, Publisher: stubs,
-		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
+		Planner: stubs, Statuses: stubs, Publisher: stubs,
+		ListClusters: func() []rules.ClusterState { return nil },
+		MaxAge:       15 * time.Minute, MaxClusters: 20, Parallel: 4,
 	}
 	for _, set := range options {
 		set(&cfg)

@@ -284,14 +284,20 @@ func (f *forge) restart() {
 
 	f.service = f.newService(f.t, func(c *Config) {
 		c.Host, c.Repository, c.Path, c.MaxAge = f.api, pulls, f.path, 0
-		stubsOf(c).baseline = func() authorization.Baseline { return f.check.Baseline() }
 		stubsOf(c).compare = func(ctx context.Context, merge planning.Merge) (diff.Plan, bool, error) {
 			return planning.Planner{Kops: f.kops}.CompareCommits(ctx, merge)
 		}
 	})
 	f.t.Cleanup(f.service.queue.ShutDown)
 	f.check = authorization.New(authorization.Config{
-		History: f.branch, Service: f, Reviews: f.service.Merges, Record: f.record, Log: slog.New(slog.DiscardHandler),
+		History: f.branch, Reviews: f.service.Merges, Manifests: f.reader, AllManifests: f.all,
+		ClusterStore:     f.ClusterStore,
+		ChangesExisting:  f.ChangesExisting,
+		HasClaimConflict: func(context.Context, desired.Cluster) bool { return false },
+		LastAudited:      f.LastAudited,
+		OnlyMonitors:     func() bool { return false },
+		Record:           f.record,
+		Log:              slog.New(slog.DiscardHandler),
 	})
 }
 
@@ -333,13 +339,18 @@ func (f *forge) poll() map[string]authorization.Hold {
 		f.t.Fatal(err)
 	}
 
-	pass := f.check.Begin(f.t.Context(), head.Hash)
-	units, err := f.ReadUnits(head.Hash, "")
+	pass := f.check.Begin(f.t.Context(), head.Hash, nil)
+	units, err := f.reader.At(head.Hash, "")
 	if err != nil {
 		f.t.Fatal(err)
 	}
 
-	holds := pass.Finish(f.t.Context(), units)
+	holds, record := pass.Finish(f.t.Context(), units)
+	if record != nil {
+		f.record = *record
+	}
+	f.service.SetBaseline(f.check.Baseline())
+
 	for name, cluster := range manifests.Clusters(units) {
 		if _, isHeld := holds[name]; !isHeld {
 			f.applied[name], f.running[name] = head.Hash, cluster.Digest
@@ -361,29 +372,15 @@ func (f *forge) wantHeld(when string, clusters ...string) map[string]authorizati
 	return holds
 }
 
-func (f *forge) ReadUnits(commit, store string) (map[string]manifests.Unit, error) {
-	return f.reader.At(commit, store)
-}
-
-func (f *forge) ReadAllUnits(commit, store string) (map[string]manifests.Unit, error) {
-	return f.all.At(commit, store)
-}
-
 func (f *forge) ChangesExisting(_ context.Context, c desired.Cluster) (bool, error) {
 	digest, exists := f.running[c.Name]
 	return exists && digest != c.Digest, nil
 }
 
-func (*forge) OnlyMonitors() bool { return false }
-
-func (*forge) HasClaimConflict(context.Context, desired.Cluster) bool { return false }
-
-func (f *forge) LastApplied(_ context.Context, cluster string) (string, error) {
+func (f *forge) LastAudited(_ context.Context, cluster string) (string, error) {
 	return f.applied[cluster], nil
 }
 
 func (f *forge) ClusterStore(_ context.Context, c desired.Cluster) (*state.Store, error) {
 	return state.New(&f.bucket, c.Name+"/"), nil
 }
-
-func (f *forge) SaveAuthorized(record authorization.Record) { f.record = record }

@@ -34,11 +34,11 @@ type loader struct {
 
 // loadPull fetches a pull request and finds what merging it would change. A problem that the author must fix is recorded in the
 // result's refused field, and is not returned as an error.
-func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pullState, error) {
+func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, baseline authorization.Baseline, mayPlan bool) (*pullState, error) {
 	if err := l.fetchRef(ctx, "refs/heads/"+pr.Base, pr.BaseCommit); err != nil {
 		return nil, err
 	}
-	book, err := l.readRulebook(pr.BaseCommit, l.cfg.BranchState.Baseline())
+	book, err := l.readRulebook(pr.BaseCommit, baseline)
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 
 // groupNeedsReview reports whether the last review of a merge group may be out of date.
 func (s *Service) groupNeedsReview(ctx context.Context, group *mergeGroup) bool {
-	if group.planned == nil || group.planned.lastSeen != group.listed || !group.planned.impact.baseline.Equal(s.cfg.BranchState.Baseline()) {
+	if group.planned == nil || group.planned.lastSeen != group.listed || !group.planned.impact.baseline.Equal(s.currentBaseline()) {
 		return true
 	}
 	return s.planner.hasStalePlan(group.planned) || s.isOutdated(ctx, group.planned.verdict)
@@ -96,7 +96,7 @@ func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry 
 	pr := group.listed
 	// Only a user with write access can queue a pull request, and that permits the plan of a fork.
 	permitted := &pullState{permittedHead: pr.Head}
-	pull, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, permitted))
+	pull, err := s.loader.loadPull(ctx, pr, s.currentBaseline(), s.mayPlan(pr, permitted))
 	if err != nil {
 		return false, fmt.Errorf("read the merge group: %w", err)
 	}

@@ -30,12 +30,12 @@ type Merges struct {
 }
 
 // NewMerges returns the judge of merged pull requests. It needs Host, Repository, Path, Branch, Planner, Shown and Log of the
-// configuration, and for [Merges.Assess] only Planner. owner is as [BranchState.Owner], and may be nil.
-func NewMerges(cfg Config, owner func(cluster string) string) *Merges {
+// configuration, and for [Merges.Assess] only Planner. Owner is optional.
+func NewMerges(cfg Config) *Merges {
 	return &Merges{
 		cfg: cfg,
-		own: &loader{cfg: cfg, manifests: &manifests.Reader{Owner: owner, Repository: cfg.Repository, Path: cfg.Path}},
-		all: &loader{cfg: cfg, manifests: &manifests.Reader{Owner: owner, Repository: cfg.Repository}},
+		own: &loader{cfg: cfg, manifests: &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}},
+		all: &loader{cfg: cfg, manifests: &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository}},
 	}
 }
 

@@ -43,9 +43,9 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 // a webhook triggered the review. retry is true if the results were posted but include a failure that is worth retrying.
 func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified bool) (retry bool, err error) {
 	previous := s.pulls[pr.Number]
-	moved := previous.hasMoved(pr) || !previous.impact.baseline.Equal(s.cfg.BranchState.Baseline())
+	moved := previous.hasMoved(pr) || !previous.impact.baseline.Equal(s.currentBaseline())
 	if moved {
-		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, previous))
+		fresh, err := s.loader.loadPull(ctx, pr, s.currentBaseline(), s.mayPlan(pr, previous))
 		if err != nil {
 			s.postLoadError(ctx, pr, err)
 			return false, fmt.Errorf("read the pull request: %w", err)
@@ -141,7 +141,7 @@ func (s *Service) storeMovedPull(pr host.PullRequest, fresh *pullState) (unaffec
 // known to have changed, whatever its timestamp says.
 func (s *Service) catchUpOnCommands(ctx context.Context, pr host.PullRequest, pull *pullState, hasNews bool) error {
 	var err error
-	if hasNews || pull.mayHaveUpdates(pr, s.cfg.BranchState.ListClusters()) {
+	if hasNews || pull.mayHaveUpdates(pr, s.cfg.ListClusters()) {
 		err = s.runCommands(ctx, pr, pull)
 	}
 
@@ -181,7 +181,7 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull 
 		return nil
 	}
 
-	fresh, err := s.loader.loadPull(ctx, pr, true)
+	fresh, err := s.loader.loadPull(ctx, pr, s.currentBaseline(), true)
 	if err != nil {
 		return fmt.Errorf("read the pull request again with kops: %w", err)
 	}
@@ -193,7 +193,7 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull 
 
 // planPull plans the clusters that the pull request changes, unless it is refused or may not be planned.
 func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullState) reviewResult {
-	result := reviewResult{pullState: pull, pr: pr, at: time.Now(), clusters: s.cfg.BranchState.ListClusters()}
+	result := reviewResult{pullState: pull, pr: pr, at: time.Now(), clusters: s.cfg.ListClusters()}
 	if len(pull.impact.changes) == 0 || pull.refused.IsSet() {
 		pull.plans = nil
 		return result

@@ -8,7 +8,7 @@ import (
 )
 
 func TestAPullRequestThatAWebhookNamesGoesFirst(t *testing.T) {
-	s := New(Config{Branch: "main", BranchState: newStubs()})
+	s := New(Config{Branch: "main"})
 	for number := 1; number <= 3; number++ { // as after a push to the base branch
 		s.queue.Add(workItem{number: number})
 	}

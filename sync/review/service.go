@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/quorate/quorate/internal/watchdog"
+	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -27,6 +29,8 @@ type Service struct {
 	queue   workqueue.TypedInterface[workItem]
 	// notified has a [workItem] for each pull request that a webhook has named since its last review. Those go first.
 	notified sync.Map
+	// baseline is the argument of the last [Service.SetBaseline].
+	baseline atomic.Pointer[authorization.Baseline]
 
 	// workLock is a mutex, in the form of a channel, that guards the fields below. See [Service.Run].
 	workLock chan struct{}
@@ -55,7 +59,7 @@ type Service struct {
 // New creates a Service.
 func New(cfg Config) *Service {
 	s := &Service{
-		Merges:           NewMerges(cfg, cfg.BranchState.Owner),
+		Merges:           NewMerges(cfg),
 		cfg:              cfg,
 		workLock:         make(chan struct{}, 1),
 		running:          map[int]*runningReview{},
@@ -78,7 +82,7 @@ func New(cfg Config) *Service {
 	}
 
 	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
-	reader := &manifests.Reader{Owner: cfg.BranchState.Owner, Repository: cfg.Repository, Path: cfg.Path}
+	reader := &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
 	s.loader = &loader{cfg: cfg, manifests: reader, unlockDuringKops: s.unlockDuringKops}
 
 	order := &urgentFirst{isUrgent: func(item workItem) bool {
@@ -103,8 +107,22 @@ func (s *Service) HandleWebhook(e host.WebhookEvent) {
 	}
 }
 
-// BaselineChanged schedules a review of the pull requests that are now compared with other manifests. It does not block.
-func (s *Service) BaselineChanged() { s.queue.Add(pollItem) }
+// SetBaseline sets what pull requests are compared with where the branch has something that is not authorized. If that has changed,
+// it schedules their reviews. It does not block, and must not be called concurrently with itself.
+func (s *Service) SetBaseline(baseline authorization.Baseline) {
+	before := s.currentBaseline()
+	s.baseline.Store(&baseline)
+	if !before.Equal(baseline) {
+		s.queue.Add(pollItem)
+	}
+}
+
+func (s *Service) currentBaseline() authorization.Baseline {
+	if baseline := s.baseline.Load(); baseline != nil {
+		return *baseline
+	}
+	return nil
+}
 
 // listOpenPulls updates s.open, and returns it.
 func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, error) {
@@ -143,8 +161,7 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 // needsReview reports whether the last review of a pull request may be out of date. It asks the Git host only as a last resort.
 func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
 	pull := s.pulls[pr.Number]
-	branch := s.cfg.BranchState
-	if pull.hasMoved(pr) || !pull.impact.baseline.Equal(branch.Baseline()) || pull.mayHaveUpdates(pr, branch.ListClusters()) {
+	if pull.hasMoved(pr) || !pull.impact.baseline.Equal(s.currentBaseline()) || pull.mayHaveUpdates(pr, s.cfg.ListClusters()) {
 		return true
 	}
 	if !slices.Equal(pull.sharedWith, s.findPullsWithSameHead(pr)) {

@@ -53,7 +53,7 @@ func TestNewRulesSayWhichClustersTheyRelease(t *testing.T) {
 		d.push("a", map[string]string{rules.File: frozen, "one": manifest})
 		d.propose(7, "b", map[string]string{rules.File: thawed, "one": manifest})
 		d.startService(t, func(cfg *Config) {
-			stubsOf(cfg).listClusters = func() []rules.ClusterState {
+			cfg.ListClusters = func() []rules.ClusterState {
 				return []rules.ClusterState{{Cluster: "one.example.com", Path: "one/cluster.yaml", UpToDate: isUpToDate.Load()}}
 			}
 		})

@@ -7,11 +7,9 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/rules"
 )
 
 // stubs implements the interfaces of a [Config] with functions that a test can replace.
@@ -20,8 +18,6 @@ type stubs struct {
 	plan            func(context.Context, planning.Merge, bool) (planning.Proposal, error)
 	compare         func(context.Context, planning.Merge) (diff.Plan, bool, error)
 	kops            func(context.Context) manifests.Kops
-	baseline        func() authorization.Baseline
-	listClusters    func() []rules.ClusterState
 	pendingStatuses func() []commitstatus.Status
 	failedStatuses  func() map[string]error
 	publishPlan     func(render.Page) (string, string)
@@ -31,8 +27,6 @@ type stubs struct {
 func newStubs() *stubs {
 	return &stubs{
 		kops:            func(context.Context) manifests.Kops { return manifests.Kops{} },
-		baseline:        func() authorization.Baseline { return nil },
-		listClusters:    func() []rules.ClusterState { return nil },
 		pendingStatuses: func() []commitstatus.Status { return nil },
 		failedStatuses:  func() map[string]error { return nil },
 		publishPlan:     func(render.Page) (string, string) { return "", "" },
@@ -52,9 +46,6 @@ func (s *stubs) Compare(ctx context.Context, merge planning.Merge) (diff.Plan, b
 
 func (s *stubs) CheckManaged(context.Context, desired.Cluster, bool) error  { return nil }
 func (s *stubs) Kops(ctx context.Context) manifests.Kops                    { return s.kops(ctx) }
-func (s *stubs) Baseline() authorization.Baseline                           { return s.baseline() }
-func (s *stubs) Owner(string) string                                        { return "" }
-func (s *stubs) ListClusters() []rules.ClusterState                         { return s.listClusters() }
 func (s *stubs) Pending() []commitstatus.Status                             { return s.pendingStatuses() }
 func (s *stubs) FailedMergeChecks() map[string]error                        { return s.failedStatuses() }
 func (s *stubs) PublishPlan(page render.Page) (string, string)              { return s.publishPlan(page) }

@@ -33,6 +33,9 @@ const (
 	Webhook Reason = "webhook"
 )
 
+// IsFromGit reports whether a trigger may bring a new commit, unlike a retry or a drift check.
+func (r Reason) IsFromGit() bool { return r == Poll || r == Webhook }
+
 // Trigger asks for one cluster to be reconciled, or all of them if Cluster is empty. A drift check of all clusters leaves out
 // those that have their own cron schedule.
 type Trigger struct {

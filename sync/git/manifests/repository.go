@@ -1,12 +1,27 @@
 package manifests
 
 import (
+	"context"
 	"sync"
 
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
+
+// A Repository has the commits of one followed ref. [Branch] implements it, and documents the methods.
+type Repository interface {
+	Head(ctx context.Context) (gitrepo.Commit, error)
+	Peek(ctx context.Context) (string, error)
+
+	Units(commit, dir string) (layout.Listing, error)
+	File(commit, path string) ([]byte, error)
+	Signature(commit string) (payload []byte, signature string, err error)
+
+	Parent(commit string) (string, error)
+	FindRoot(commit string) (string, error)
+	IsDescendant(commit, older string) (bool, error)
+}
 
 // A Branch is a followed branch, tag or commit whose manifests can be listed. Keep one for each repository: a new one scans the
 // whole of its first commit.

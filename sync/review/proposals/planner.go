@@ -15,21 +15,13 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/fleet"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 )
-
-// Clusters are those that the service manages.
-type Clusters interface {
-	// ManagedClusters returns the clusters as the merged manifests describe them, by name.
-	ManagedClusters() map[string]desired.Cluster
-	// IsAcceptedAt reports whether the service has applied manifests to the cluster in the same region and state store. It also
-	// works while the merged manifests cannot be read.
-	IsAcceptedAt(desired.Cluster) bool
-}
 
 // Promotion knows the AMIs of the clusters on the branch. promotion.Promotion implements it.
 type Promotion interface {
@@ -41,7 +33,7 @@ type Planner struct {
 	// Access is read-only and cannot reach Kubernetes, because the manifests name the API address and the store of the CA, and a
 	// pull request could name any. MergedAccess is the service's own, and is used only with merged manifests.
 	Access, MergedAccess *access.Provider
-	Clusters             Clusters
+	Fleet                *fleet.Fleet
 	Promotion            Promotion
 	Claims               *identity.Registry
 	UpgradeSteps         *UpgradeSteps
@@ -112,7 +104,7 @@ func (p *Planner) Kops(ctx context.Context) manifests.Kops {
 // liveFacts returns the last observed control-plane status of the merged cluster that has the name and region of a proposed
 // cluster, and a way to reach its API. If there is no such cluster, opening the API fails.
 func (p *Planner) liveFacts(proposed desired.Cluster) planning.LiveFacts {
-	if merged, found := p.Clusters.ManagedClusters()[proposed.Name]; found && merged.Region == proposed.Region {
+	if merged, found := p.Fleet.Clusters()[proposed.Name]; found && merged.Region == proposed.Region {
 		last, _ := p.lastLiveFacts.Load(merged.Name)
 		live, _ := last.(planning.LiveFacts)
 		live.OpenAPI = func(ctx context.Context) (planning.UpgradeAPI, error) {
@@ -141,7 +133,7 @@ func untrustedStoreError(c desired.Cluster) error {
 // CheckManaged returns an error if a pull request names an existing cluster that the repository does not manage. A plan would
 // reveal that cluster's settings. described is set if the base branch has the cluster, or lists it under adopt in quorate.yaml.
 func (p *Planner) CheckManaged(ctx context.Context, cluster desired.Cluster, described bool) error {
-	if described || p.Clusters.IsAcceptedAt(cluster) {
+	if described || p.Fleet.IsAcceptedAt(cluster) {
 		return nil
 	}
 

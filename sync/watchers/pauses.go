@@ -1,14 +1,9 @@
-// Package pauses notices when an operator pauses or resumes a cluster.
-//
-// A pause is a request, saved in the state store, to stop new changes to a cluster; see [state.Store.SetPause]. Safety does not
-// depend on this package, because the pause is read again, and copied, before each step that disrupts the cluster.
-package pauses
+package watchers
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,49 +13,28 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 const (
 	// Pauses are polled as often as Git, within these bounds.
 	minPausePoll = time.Second
 	maxPausePoll = 30 * time.Second
-	// Timeout bounds the requests for one cluster.
-	Timeout = 10 * time.Second
+	// PauseTimeout bounds the requests for the pause of one cluster.
+	PauseTimeout = 10 * time.Second
 	// pauseReaders is how many clusters' pauses are read at once.
 	pauseReaders = 8
 )
 
-// A Controller reconciles the clusters whose pauses are watched.
-type Controller interface {
-	// Clusters returns the managed clusters by name, and the commit being applied, which is empty until Git has been read.
-	Clusters() (clusters map[string]desired.Cluster, commit string)
-	// Requeue queues a reconcile of a cluster.
-	Requeue(ctx context.Context, cluster string)
-}
-
-// A Watcher polls the pauses of all clusters. All fields are required.
-type Watcher struct {
-	Controller Controller
-	Access     *access.Provider
-	Elector    *leader.Elector
-	Board      *web.Board
-	Audit      *recording.Appender
-	// Changed causes a poll at once.
-	Changed <-chan struct{}
-	// Poll is the interval between polls of Git, or zero for the default.
-	Poll     time.Duration
-	PlanOnly bool
-	Log      *slog.Logger
-}
-
-// Run polls the pauses of all clusters until ctx ends. When any process pauses or resumes a cluster, it reconciles the
+// Pauses polls the pauses of all clusters until ctx ends. When any process pauses or resumes a cluster, it reconciles the
 // cluster and writes the event to the audit log. It also collects the records of other commands. It does not need Git.
-func (w *Watcher) Run(ctx context.Context) {
+//
+// A pause is a request, saved in the state store, to stop new changes to a cluster; see [state.Store.SetPause]. Safety does not
+// depend on this watcher, because the pause is read again, and copied, before each step that disrupts the cluster.
+func (w *Watchers) Pauses(ctx context.Context) {
 	interval := maxPausePoll
 	if w.Poll > 0 {
 		interval = min(max(w.Poll, minPausePoll), maxPausePoll)
@@ -73,18 +47,18 @@ func (w *Watcher) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-w.Changed:
+		case <-w.PauseChanged:
 		case <-time.After(interval):
 		}
 	}
 }
 
-// pollPauses is one round of [Watcher.Run]. It takes what the last round found, by cluster, and returns what it finds.
-func (w *Watcher) pollPauses(ctx context.Context, seen map[string]*pauseVersion) map[string]*pauseVersion {
+// pollPauses is one round of [Watchers.Pauses]. It takes what the last round found, by cluster, and returns what it finds.
+func (w *Watchers) pollPauses(ctx context.Context, seen map[string]*pauseVersion) map[string]*pauseVersion {
 	ctx, round := watchdog.Begin(ctx, "pauses")
 	defer round.End()
 
-	clusters, commit := w.Controller.Clusters()
+	clusters, commit := w.Fleet.Clusters(), w.Fleet.Commit()
 	etags := w.listPauses(ctx, clusters)
 
 	var readers errgroup.Group
@@ -136,7 +110,7 @@ const minClustersToList = 5
 // listPauses returns the ETag of each cluster's pause document, or noPauseETag if it has no such document. It lists the objects of
 // each state store that at least minClustersToList clusters share. Clusters in smaller stores, or in a store that cannot be listed,
 // are left out.
-func (w *Watcher) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
+func (w *Watchers) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
 	type store struct {
 		account access.Account
 		url     string
@@ -165,7 +139,7 @@ func (w *Watcher) listPauses(ctx context.Context, clusters map[string]desired.Cl
 }
 
 // listPausesBeside returns the ETags of all pause documents in a cluster's state store, by cluster name.
-func (w *Watcher) listPausesBeside(ctx context.Context, cluster desired.Cluster) (map[string]string, error) {
+func (w *Watchers) listPausesBeside(ctx context.Context, cluster desired.Cluster) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxPausePoll)
 	defer cancel()
 
@@ -178,8 +152,8 @@ func (w *Watcher) listPausesBeside(ctx context.Context, cluster desired.Cluster)
 
 // pollPause reads the pause of one cluster, queues a reconcile if it differs from seen, and updates seen. It also audits new
 // events. It returns true if nothing is left to do until the pause changes again.
-func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit string, seen *pauseVersion) bool {
-	limited, cancel := context.WithTimeout(ctx, Timeout)
+func (w *Watchers) pollPause(ctx context.Context, cluster desired.Cluster, commit string, seen *pauseVersion) bool {
+	limited, cancel := context.WithTimeout(ctx, PauseTimeout)
 	defer cancel()
 
 	store, doc, err := w.readPause(limited, cluster)
@@ -211,7 +185,7 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 	}
 	hasNewEvent := lastEvent != "" && lastEvent != seen.lastEvent
 	if since != seen.since || hasNewEvent {
-		w.Controller.Requeue(ctx, cluster.Name)
+		w.Fleet.Enqueue(ctx, cluster.Name, schedule.Retry)
 	}
 	*seen = pauseVersion{since: since, lastEvent: lastEvent}
 
@@ -221,25 +195,25 @@ func (w *Watcher) pollPause(ctx context.Context, cluster desired.Cluster, commit
 	if commit == "" {
 		return false // an audit record needs a commit
 	}
-	if err := w.Audit.AppendPauses(limited, store, cluster.Name, commit, doc.Unaudited); err != nil {
+	if err := w.Out.Audit.AppendPauses(limited, store, cluster.Name, commit, doc.Unaudited); err != nil {
 		w.Log.Warn("cannot write a pause or resume to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
 		return false
 	}
-	if err := w.Audit.AppendCommands(limited, store, cluster.Name, commit, doc.NewestRecord); err != nil {
+	if err := w.Out.Audit.AppendCommands(limited, store, cluster.Name, commit, doc.NewestRecord); err != nil {
 		w.Log.Warn("cannot write a command's record to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
 	}
 
 	// The command may have confirmed a new history, which no commit would tell the service.
 	if w.Board.Status(cluster.Name).SyncReason().Is(condition.HistoryUnrelated) {
-		w.Controller.Requeue(ctx, cluster.Name)
+		w.Fleet.Enqueue(ctx, cluster.Name, schedule.Retry)
 	}
 
-	w.Audit.PushSoon()
+	w.Out.Audit.PushSoon()
 	return false
 }
 
 // readPause returns a cluster's folder of Quorate's state, and the records of the pause in it.
-func (w *Watcher) readPause(ctx context.Context, cluster desired.Cluster) (*state.Store, state.Pauses, error) {
+func (w *Watchers) readPause(ctx context.Context, cluster desired.Cluster) (*state.Store, state.Pauses, error) {
 	store, err := w.Access.ClusterStore(ctx, cluster)
 	if err != nil {
 		return nil, state.Pauses{}, err

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +18,6 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
@@ -29,19 +27,20 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/promotion"
-	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
 // fakeBranch is an in-memory repository with one branch.
 type fakeBranch struct {
+	manifests.Repository
+	// rules is the content of quorate.yaml in all commits, if any.
+	rules string
+
 	mu      sync.Mutex
 	commits map[string]map[string]string // commit → unit path → manifest
 	head    gitrepo.Commit
@@ -75,8 +74,12 @@ func (b *fakeBranch) Units(commit, _ string) (layout.Listing, error) {
 	return listing, nil
 }
 
-// File always returns fs.ErrNotExist, so the branch has no rules.
-func (*fakeBranch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
+func (b *fakeBranch) File(string, string) ([]byte, error) {
+	if b.rules == "" {
+		return nil, fs.ErrNotExist
+	}
+	return []byte(b.rules), nil
+}
 
 // IsDescendant always reports true, as if the branch were never rewritten.
 func (*fakeBranch) IsDescendant(string, string) (bool, error) { return true, nil }
@@ -109,7 +112,7 @@ func (p *fakePoster) last(name string) commitstatus.Status {
 	return commitstatus.Status{}
 }
 
-// testEnv holds the fake dependencies of a controller.
+// testEnv holds the fake surroundings of the loop.
 type testEnv struct {
 	branch fakeBranch
 	poster fakePoster
@@ -119,100 +122,48 @@ type testEnv struct {
 	// results overrides the result of a cluster's reconciles. By default a cluster is up to date.
 	results map[string]func() reconcile.Result
 	// planned is what plan returns for every cluster.
-	planned   planning.Planned
-	stop      context.CancelFunc
-	auditor   audit.Recorder
-	inventory *state.Document
+	planned planning.Planned
+	stop    context.CancelFunc
+	auditor audit.Recorder
+	// stateDir is kept across restarts.
+	stateDir string
 }
 
-func startController(t *testing.T, env *testEnv) {
+func startLoop(t *testing.T, env *testEnv) {
 	t.Helper()
-	sched, err := schedule.New(schedule.Config{Poll: 30 * time.Second, WaitInterval: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	intervals := schedule.Config{Poll: 30 * time.Second, WaitInterval: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }}
+	term := openFakeTerm(t, Config{Schedule: intervals}, env.fakes(t))
+
 	ctx, stop := context.WithCancel(t.Context())
 	env.stop = stop
-	cfg := env.config(t, sched)
-	cfg.Auditor = env.auditor
-	go newController(cfg).Run(ctx)
+	go term.loop(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
 }
 
-// config returns a controller configuration with all required fields set.
-func (env *testEnv) config(t *testing.T, sched *schedule.Schedule) controllerConfig {
-	t.Helper()
-	log := slog.New(slog.DiscardHandler)
-	if env.inventory == nil {
-		env.inventory = newDocument(t)
+func (env *testEnv) fakes(t *testing.T) fakes {
+	if env.stateDir == "" {
+		env.stateDir = t.TempDir()
 	}
-	return withStandaloneDefaults(t, controllerConfig{
-		Repository: &env.branch, Poster: &env.poster, Posted: &env.poster, Schedule: sched, Inventory: env.inventory, Log: log,
-		Backend:   &fakeBackend{run: env.run, plan: env.plan},
-		Promotion: promotion.New(promotion.Config{History: &env.branch, State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
-	})
-}
-
-// withStandaloneDefaults gives a controller its own queue and documents, and a subscriber that does nothing.
-func withStandaloneDefaults(t testing.TB, cfg controllerConfig) controllerConfig {
-	cfg.Queue = queue.New(4)
-	cfg.LastHead = newDocument(t)
-	cfg.Subscriber = idleSubscriber{}
-	if cfg.Inventory == nil {
-		cfg.Inventory = newDocument(t)
+	return fakes{
+		session:    statetest.Session(t, env.stateDir),
+		repository: &env.branch,
+		poster:     &env.poster,
+		posted:     &env.poster,
+		auditor:    env.auditor,
+		run:        env.run,
+		plan:       env.plan,
 	}
-	return cfg
 }
 
-// fakeBackend is always the leader, and hands every removed cluster back. Without verify, it trusts every commit.
-type fakeBackend struct {
-	run        func(context.Context, task) reconcile.Result
-	plan       func(context.Context, desired.Cluster) (planning.Planned, error)
-	verify     func(commit string) (string, error)
-	unenforced condition.Condition
-}
-
-func (*fakeBackend) isActive(context.Context) bool                          { return true }
-func (*fakeBackend) handBack(context.Context, desired.Cluster) bool         { return true }
-func (b *fakeBackend) checkEnforcement(context.Context) condition.Condition { return b.unenforced }
-
-func (b *fakeBackend) reconcileAndPublish(ctx context.Context, t task) reconcile.Result {
-	return b.run(ctx, t)
-}
-
-func (b *fakeBackend) Plan(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
-	return b.plan(ctx, c)
-}
-
-func (b *fakeBackend) verifyCommit(commit string) (string, error) {
-	if b.verify == nil {
-		return "", nil
-	}
-	return b.verify(commit)
-}
-
-type idleSubscriber struct{}
-
-func (idleSubscriber) onPoll(string, error)                                        {}
-func (idleSubscriber) onVerdict(context.Context, headVerdict)                      {}
-func (idleSubscriber) onHead(gitrepo.Commit, map[string]manifests.Unit, []string)  {}
-func (idleSubscriber) onBaseline()                                                 {}
-func (idleSubscriber) onRemoved(string)                                            {}
-func (idleSubscriber) onResult(schedule.Reason, desired.Cluster, reconcile.Result) {}
-
-func newDocument(t testing.TB) *state.Document {
-	return statetest.Document(t, filepath.Join(t.TempDir(), "document.json"))
-}
-
-func (env *testEnv) run(_ context.Context, t task) reconcile.Result {
-	c := t.cluster
+func (env *testEnv) run(_ context.Context, req reconcile.Request) reconcile.Result {
+	c := req.Cluster
 	env.mu.Lock()
 	defer env.mu.Unlock()
-	if t.skipErr != nil {
+	if req.Skip != nil {
 		env.runs = append(env.runs, "repair "+c.Name)
-		return reconcile.Result{Err: t.skipErr}
+		return reconcile.Result{Err: req.Skip}
 	}
-	env.runs = append(env.runs, t.commit[:1]+" "+c.Name)
+	env.runs = append(env.runs, req.Commit[:1]+" "+c.Name)
 	if result := env.results[c.Name]; result != nil {
 		got := result()
 		if got.Status.Sync != "" {
@@ -265,7 +216,7 @@ func TestOnlyClustersWithChangedManifestsAreReconciled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a one.example.com", "a two.example.com")
 		expectRunsAfter(t, env, time.Minute)
 
@@ -277,14 +228,14 @@ func TestOnlyClustersWithChangedManifestsAreReconciled(t *testing.T) {
 	})
 }
 
-// At startup, the controller must not overwrite the statuses of the head commit. If the branch returns to that commit later, the
+// At startup, the service must not overwrite the statuses of the head commit. If the branch returns to that commit later, the
 // old statuses are stale and are replaced.
 func TestStartupDoesNotOverwriteExistingStatuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		one := map[string]string{"one": manifestNamed("one.example.com")}
 		env.branch.push("a", one)
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Minute, "a one.example.com")
 		env.branch.push("b", map[string]string{"one": manifestNamed("one.example.com") + "# edited\n"})
 		expectRunsAfter(t, env, time.Minute, "b one.example.com")
@@ -315,7 +266,7 @@ func TestAHaltedRollIsAFailureUntilTheNextCommit(t *testing.T) {
 			return reconcile.Result{Report: r}
 		}}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, 3*time.Second, "a one.example.com")
 		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || got.Description != "waiting: halted: going back [RequestFailed]" {
 			t.Errorf("status during the rollback = %+v, want pending", got)
@@ -331,7 +282,7 @@ func TestWaitingClusterIsRequeuedSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("zone us-east-1a is in progress")}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, 11*time.Second, "a one.example.com", "a one.example.com")
 		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "zone us-east-1a is in progress") {
 			t.Errorf("status = %+v, want pending with the wait reason", got)
@@ -348,7 +299,7 @@ func TestStatusShowsHowLongAClusterHasWaited(t *testing.T) {
 			return waitingResult(fmt.Sprintf("etcd main in us-east-1%s is %d entries behind", zone, behind))()
 		}}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		description := func() string { return env.poster.last("quorate/apply/one.example.com").Description }
 		time.Sleep(time.Second)
 		if got := description(); !strings.HasPrefix(got, "waiting: ") {
@@ -373,7 +324,7 @@ func TestClusterWaitsWhileAnotherProcessHoldsItsLease(t *testing.T) {
 		held := &lease.HeldError{Record: lease.Record{ID: "7", Holder: lease.Holder{Service: "quorate run", Host: "b", Process: 7}}}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: held} }}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, 6*time.Second, "a one.example.com", "a one.example.com")
 		want := "waiting: " + held.Error() + " [LeaseHeld]"
 		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || got.Description != want {
@@ -386,7 +337,7 @@ func TestFailingClusterIsRetriedWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: errors.New("no route to AWS")} }}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, 9*time.Second, "a one.example.com")
 		expectRunsAfter(t, env, 6*time.Second, "a one.example.com")  // first retry, after 10 s
 		expectRunsAfter(t, env, 10*time.Second)                      // second retry not due yet
@@ -401,7 +352,7 @@ func TestDriftIsCheckedOnSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Minute, "a one.example.com")
 		expectRunsAfter(t, env, 11*time.Minute, "a one.example.com")
 	})
@@ -411,7 +362,7 @@ func TestRemovedManifestIsReportedAndDestroysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a one.example.com", "a two.example.com")
 		env.branch.push("b", map[string]string{"two": manifestNamed("two.example.com")})
 		expectRunsAfter(t, env, time.Minute)
@@ -428,7 +379,7 @@ func TestManifestRemovedWhileTheServiceWasDownIsReported(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
 		env.branch.push("b", map[string]string{"two": manifestNamed("two.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "b two.example.com")
 		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure {
 			t.Errorf("status = %+v, want a failure", got)
@@ -440,7 +391,7 @@ func TestTwoManifestsOfOneClusterAreBothRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "copy": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a two.example.com")
 		for _, unit := range []string{"one", "copy"} {
 			got := env.poster.last("quorate/manifests/" + unit)
@@ -460,7 +411,7 @@ func TestABrokenManifestStopsOnlyItsOwnCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": "kind: [", "two": manifestNamed("two.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a two.example.com")
 		if got := env.poster.last("quorate/manifests/one"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "one/cluster.yaml:2") {
 			t.Errorf("status = %+v, want a failure with the file and line", got)
@@ -472,7 +423,7 @@ func TestDuplicateOfAnAcceptedManifestFailsOnlyTheDuplicate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env, valid := &testEnv{}, manifestNamed("one.example.com")
 		env.branch.push("a", map[string]string{"one": valid})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a one.example.com")
 		env.branch.push("b", map[string]string{"one": valid, "copy": valid})
 		expectRunsAfter(t, env, time.Minute)
@@ -481,7 +432,7 @@ func TestDuplicateOfAnAcceptedManifestFailsOnlyTheDuplicate(t *testing.T) {
 		}
 		env.stop()
 		synctest.Wait()
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "b one.example.com")
 	})
 }
@@ -508,7 +459,7 @@ func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 					env.takeRuns()
 					env.branch.push(string(rune('a'+i)), commit)
 					if i == 0 {
-						startController(t, env)
+						startLoop(t, env)
 					}
 					time.Sleep(40 * time.Second)
 					synctest.Wait()
@@ -518,7 +469,7 @@ func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 				}
 				env.stop()
 				synctest.Wait()
-				startController(t, env)
+				startLoop(t, env)
 				expectRunsAfter(t, env, time.Second, c.runs...)
 			})
 		})
@@ -529,12 +480,12 @@ func TestClustersAreRepairedAfterARestartWhileGitIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a one.example.com")
 		env.stop()
 		synctest.Wait()
 		env.branch.err = errors.New("connection refused")
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "repair one.example.com")
 	})
 }
@@ -544,7 +495,7 @@ func TestARepositoryThatCannotBeReadIsPolledAgain(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
 		env.branch.err = gitrepo.ErrEmpty
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Minute)
 		env.branch.mu.Lock()
 		env.branch.err = nil
@@ -560,7 +511,7 @@ func TestForbiddenChangeIsRefusedAndNotRetried(t *testing.T) {
 			return reconcile.Result{Planned: planning.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}}
 		}}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, 5*time.Minute, "a one.example.com")
 		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "AWS cannot change the CIDR") {
 			t.Errorf("status = %+v, want a failure with the reason for the refusal", got)
@@ -572,7 +523,7 @@ func TestPanicInOneReconcileDoesNotStopTheService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { panic("index out of range") }}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a one.example.com", "a two.example.com")
 		got := env.poster.last("quorate/apply/one.example.com")
 		if got.State != commitstatus.Error || strings.Contains(got.Description, "goroutine") {
@@ -585,7 +536,7 @@ func TestForcePushIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Second, "a one.example.com")
 		env.branch.push("b", map[string]string{"one": manifestNamed("one.example.com")})
 		env.branch.mu.Lock()
@@ -606,7 +557,7 @@ func TestShutdownPostsAPendingStatus(t *testing.T) {
 			return reconcile.Result{Err: context.Canceled}
 		}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		expectRunsAfter(t, env, time.Minute, "a one.example.com")
 		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "[ServiceStopping]") {
 			t.Errorf("status = %+v, want pending with ServiceStopping", got)
@@ -640,10 +591,8 @@ func TestAReconcileThatAShutdownCutShortReportsNothing(t *testing.T) {
 
 				var log strings.Builder
 				auditor := &fakeAuditor{}
-				cfg := env.config(t, must(schedule.New(schedule.Config{})))
-				cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
-				cfg.Auditor = auditor
-				newController(cfg).Run(ctx)
+				env.auditor = auditor
+				openFakeTerm(t, Config{Log: slog.New(slog.NewTextHandler(&log, nil))}, env.fakes(t)).loop(ctx)
 
 				got := env.poster.last("quorate/apply/one.example.com")
 				if got.State != commitstatus.Pending || !strings.Contains(got.Description, "[ServiceStopping]") {
@@ -677,7 +626,7 @@ func TestShutdownDoesNotOverwriteASuccess(t *testing.T) {
 					return reconcile.Result{Err: errors.New("connection closed")} // not every client wraps the context's error
 				}}
 				env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-				startController(t, env)
+				startLoop(t, env)
 				<-time.After(time.Hour)
 				got := env.poster.last("quorate/apply/one.example.com")
 				if succeedsFirst && got.State != commitstatus.Success || !succeedsFirst && !got.First {
@@ -707,7 +656,7 @@ func TestNoCommitStaysPending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("etcd main catches up")}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		time.Sleep(time.Minute)
 		other := manifestNamed("one.example.com") + "# a comment\n"
 		env.branch.push("b", map[string]string{"one": other})
@@ -748,7 +697,7 @@ func TestOnlyTheCommitThatAHaltBlamesStaysFailed(t *testing.T) {
 		bad := strings.Repeat("a", 40)
 		env := &testEnv{results: map[string]func() reconcile.Result{cluster: waitingResult("a node boots")}}
 		env.branch.push("a", map[string]string{"one": manifestNamed(cluster)})
-		startController(t, env)
+		startLoop(t, env)
 		time.Sleep(time.Minute)
 		env.branch.push("b", map[string]string{"one": strings.Replace(manifestNamed(cluster), "maxSize: 6", "maxSize: 7", 1)})
 		time.Sleep(time.Minute)
@@ -788,7 +737,7 @@ func TestNoCommitStaysPendingAfterItsManifestIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("etcd main catches up")}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
-		startController(t, env)
+		startLoop(t, env)
 		time.Sleep(time.Minute)
 		env.branch.push("b", nil)
 		time.Sleep(time.Minute)

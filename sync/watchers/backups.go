@@ -1,4 +1,4 @@
-package backups
+package watchers
 
 import (
 	"cmp"
@@ -15,7 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/watchdog"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/schedule"
 )
 
 const (
@@ -26,62 +28,12 @@ const (
 	verifyTimeout = 2 * time.Hour
 )
 
-// These are results of a cluster's backup verification, in addition to the values of [Outcome]. They are used as values
+// These are results of a cluster's backup verification, in addition to the values of [backups.Outcome]. They are used as values
 // of a metric label.
 const (
 	verificationOff     = "off"
 	verificationPending = "pending"
 )
-
-// A Target is a managed cluster, with the location that its last accepted manifests name.
-type Target struct {
-	Cluster desired.Cluster
-	// Verify is false for a cluster that has not opted in, which saves reading its settings.
-	Verify bool
-}
-
-// A Controller reconciles the clusters whose backups are verified.
-type Controller interface {
-	// BackupTargets returns the managed clusters by name, and the commit being applied.
-	BackupTargets() (targets map[string]Target, commit string)
-	// Requeue queues a reconcile of a cluster.
-	Requeue(ctx context.Context, cluster string)
-}
-
-// An Opener returns the client for a cluster's backups, and the settings of its last accepted manifests.
-type Opener interface {
-	AcceptedBackups(ctx context.Context, cluster desired.Cluster) (Client, desired.Settings, error)
-}
-
-// A Watcher verifies the backups of all clusters, and publishes the results. All fields are required.
-type Watcher struct {
-	Controller Controller
-	Access     Opener
-	Elector    interface{ IsLeader() bool }
-	Board      interface {
-		SetBackups(cluster string, rows []Summary)
-	}
-	Metrics  interface{ SetBackupVerification(cluster, result string) }
-	Statuses interface {
-		Post(context.Context, commitstatus.Status)
-	}
-	// Poll is the interval between polls of Git, or zero for the default.
-	Poll time.Duration
-	Log  *slog.Logger
-}
-
-// A Summary is the state of one etcd cluster's backups.
-type Summary struct {
-	Etcd string `json:"etcd"`
-	// Newest is when the newest backup was taken, and Checked when one was last verified by a test restore; zero for never.
-	Newest  time.Time `json:"newest,omitzero"`
-	Checked time.Time `json:"checked,omitzero"`
-	// Revision and Keys are what that verification restored. Revision is 0 if it restored nothing.
-	Revision int64 `json:"revision,omitempty"`
-	Keys     int64 `json:"keys,omitempty"`
-	// Problem is set if the backup is missing, stale or corrupt, or could not be verified.
-	Problem string `json:"problem,omitempty"`
-}
 
 // A backupReport summarizes the backups of all etcd clusters of one cluster.
 type backupReport struct {
@@ -91,9 +43,9 @@ type backupReport struct {
 	commit string
 }
 
-// Run periodically test-restores the etcd backups of the clusters that have opted in, until ctx ends. It takes neither a
+// Backups periodically test-restores the etcd backups of the clusters that have opted in, until ctx ends. It takes neither a
 // reconcile worker nor a cluster's lock, so it never delays a reconcile.
-func (w *Watcher) Run(ctx context.Context) {
+func (w *Watchers) Backups(ctx context.Context) {
 	etcdbackup.RemoveLeftovers()
 
 	interval := maxBackupPoll
@@ -105,12 +57,12 @@ func (w *Watcher) Run(ctx context.Context) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) { w.verifyAllBackups(ctx, reports) }, interval)
 }
 
-// verifyAllBackups is one round of [Watcher.Run]. reports has the result of the last round by cluster, and is updated.
-func (w *Watcher) verifyAllBackups(ctx context.Context, reports map[string]backupReport) {
+// verifyAllBackups is one round of [Watchers.Backups]. reports has the result of the last round by cluster, and is updated.
+func (w *Watchers) verifyAllBackups(ctx context.Context, reports map[string]backupReport) {
 	ctx, round := watchdog.Begin(ctx, "backup verification")
 	defer round.End()
 
-	targets, _ := w.Controller.BackupTargets()
+	targets := w.Fleet.Inventory()
 	for name := range reports {
 		if _, managed := targets[name]; !managed {
 			delete(reports, name)
@@ -120,8 +72,8 @@ func (w *Watcher) verifyAllBackups(ctx context.Context, reports map[string]backu
 
 	for _, name := range slices.Sorted(maps.Keys(targets)) {
 		report := backupReport{result: verificationOff}
-		var rows []Summary
-		if w.Elector.IsLeader() && targets[name].Verify {
+		var rows []backups.Summary
+		if w.Elector.IsLeader() && targets[name].VerifiesBackups {
 			report, rows = w.verifyBackups(ctx, targets[name].Cluster)
 		}
 		if ctx.Err() != nil {
@@ -132,7 +84,7 @@ func (w *Watcher) verifyAllBackups(ctx context.Context, reports map[string]backu
 		w.Metrics.SetBackupVerification(name, report.result)
 
 		// The head may have moved during the verification, which can take hours.
-		_, report.commit = w.Controller.BackupTargets()
+		report.commit = w.Fleet.Commit()
 		w.reportBackups(ctx, name, reports[name], report)
 		reports[name] = report
 	}
@@ -141,7 +93,7 @@ func (w *Watcher) verifyAllBackups(ctx context.Context, reports map[string]backu
 // verifyBackups runs the backup verifications that are due for a cluster, and returns a summary and the rows for the UI. It uses
 // the settings of the manifests that were last allowed to be applied, so neither a pull request nor a blocked commit can
 // cause a backup to be opened.
-func (w *Watcher) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []Summary) {
+func (w *Watchers) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []backups.Summary) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 
@@ -153,9 +105,9 @@ func (w *Watcher) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 		return backupReport{result: verificationOff}, nil
 	}
 
-	all, err := client.VerifyDue(ctx, settings, func(etcd string, verification Verification) {
+	all, err := client.VerifyDue(ctx, settings, func(etcd string, verification backups.Verification) {
 		level := slog.LevelWarn
-		if verification.Outcome == Verified {
+		if verification.Outcome == backups.Verified {
 			level = slog.LevelInfo
 		}
 		w.Log.Log(ctx, level, "backup verification",
@@ -173,15 +125,15 @@ func (w *Watcher) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 }
 
 // summarizeBackupError returns the report and the UI row for a cluster whose backups cannot be read.
-func summarizeBackupError(err error) (backupReport, []Summary) {
+func summarizeBackupError(err error) (backupReport, []backups.Summary) {
 	why := condition.Of(condition.BackupsUnknown, "why", awscall.Explain(err))
-	report := backupReport{result: string(Failed), problem: why}
-	return report, []Summary{{Etcd: "all", Problem: why.String()}}
+	report := backupReport{result: string(backups.Failed), problem: why}
+	return report, []backups.Summary{{Etcd: "all", Problem: why.String()}}
 }
 
 // summarizeBackups returns the worst result among the etcd clusters, and a UI row for each etcd cluster.
-func summarizeBackups(all []Status, now time.Time, stopped bool) (report backupReport, rows []Summary) {
-	bestToWorst := []string{string(Verified), verificationPending, string(Failed), string(Corrupt)}
+func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report backupReport, rows []backups.Summary) {
+	bestToWorst := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}
 	worst := 0
 	for _, etcd := range all {
 		latest := etcd.Latest()
@@ -195,7 +147,7 @@ func summarizeBackups(all []Status, now time.Time, stopped bool) (report backupR
 			report.problem = problem
 		}
 
-		row := Summary{Etcd: etcd.Etcd, Checked: latest.Time, Problem: problem.String()}
+		row := backups.Summary{Etcd: etcd.Etcd, Checked: latest.Time, Problem: problem.String()}
 		if n := len(etcd.Backups); n > 0 {
 			row.Newest = etcd.Backups[n-1].Time
 		}
@@ -212,10 +164,10 @@ func summarizeBackups(all []Status, now time.Time, stopped bool) (report backupR
 
 // reportBackups posts the status quorate/backups/CLUSTER on the head when the result changes. A problem is posted again on each
 // new head. When the problem changes, the cluster is also reconciled.
-func (w *Watcher) reportBackups(ctx context.Context, cluster string, previous, current backupReport) {
+func (w *Watchers) reportBackups(ctx context.Context, cluster string, previous, current backupReport) {
 	problemChanged := !previous.problem.Is(current.problem.MessageID)
 	if problemChanged {
-		w.Controller.Requeue(ctx, cluster) // a change that the backups block need not wait for the next drift check
+		w.Fleet.Enqueue(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
 	}
 
 	sameResult := !problemChanged && previous.result == current.result
@@ -237,8 +189,8 @@ func (w *Watcher) reportBackups(ctx context.Context, cluster string, previous, c
 	case current.problem.IsSet():
 		status.State = commitstatus.Failure
 		status.Description = commitstatus.Describe(current.problem)
-	case current.result != string(Verified):
+	case current.result != string(backups.Verified):
 		return
 	}
-	w.Statuses.Post(ctx, status)
+	w.Out.Commits.Post(ctx, status)
 }

@@ -1,4 +1,4 @@
-package sync
+package watchers
 
 import (
 	"cmp"
@@ -27,71 +27,67 @@ const (
 	probeTimeout = 90 * time.Second
 )
 
-// watchHealth probes the health of each cluster once per interval, independently of its reconciles, until ctx ends. The probes
+// Health probes the health of each cluster once per interval, independently of its reconciles, until ctx ends. The probes
 // are spread evenly over the interval. A change of health triggers a reconcile.
-func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
-	interval := cmp.Or(r.service.cfg.HealthInterval, defaultHealthInterval)
+func (w *Watchers) Health(ctx context.Context) {
+	interval := cmp.Or(w.HealthInterval, defaultHealthInterval)
 	var probing sync.Map // the names of the clusters whose probe is queued or running
+
+	workers := queue.New(healthWorkers)
+	var probes sync.WaitGroup
+	defer probes.Wait()
 
 	roundStart := time.Now()
 	for clock.Sleep(ctx, time.Until(roundStart)) {
-		clusters := ctrl.set.probeTargets()
+		clusters := w.Fleet.ProbeTargets()
 		for i, name := range slices.Sorted(maps.Keys(clusters)) {
 			offset := interval * time.Duration(i) / time.Duration(len(clusters))
 			if !clock.Sleep(ctx, time.Until(roundStart.Add(offset))) {
 				return
 			}
 			if _, isLate := probing.LoadOrStore(name, true); isLate {
-				r.publisher.ExpireHealth(ctx, name, staleAfterIntervals*interval)
+				w.Out.Publisher.ExpireHealth(ctx, name, staleAfterIntervals*interval)
 				continue
 			}
 
-			ctrl.tasks.Add(1)
-			r.service.healthProbes.Add(ctx, name, queue.Check, func(job context.Context) {
-				defer ctrl.tasks.Done()
+			probes.Add(1)
+			workers.Add(ctx, name, queue.Check, func(job context.Context) {
+				defer probes.Done()
 				defer probing.Delete(name)
-				if changed := r.probeHealth(job, ctrl, clusters[name], interval); changed {
-					ctrl.reconcileNow(ctx, name)
+				if changed := w.probeHealth(job, clusters[name], interval); changed {
+					w.Fleet.EnqueueUrgent(ctx, name)
 				}
 			})
 		}
 
 		// A round that has taken too long is not made up for.
-		roundStart = laterTime(roundStart.Add(interval), time.Now())
+		roundStart = slices.MaxFunc([]time.Time{roundStart.Add(interval), time.Now()}, time.Time.Compare)
 	}
 }
 
 // probeHealth observes and publishes the health of a cluster, and reports whether that or the verdict of the watch has changed.
-func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster desired.Cluster, interval time.Duration) bool {
+func (w *Watchers) probeHealth(ctx context.Context, cluster desired.Cluster, interval time.Duration) bool {
 	ctx, probe := watchdog.Begin(ctx, "health probes")
 	defer probe.End()
 
-	s := r.service
-	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) {
+	if ctx.Err() != nil || !w.Fleet.IsManaged(cluster.Name) {
 		return false
 	}
-	observedAt := r.publisher.Republish(ctx, cluster.Name)
+	observedAt := w.Out.Publisher.Republish(ctx, cluster.Name)
 	if cluster.ConfigBase == "" {
 		return false // there is nothing to probe, but an Unknown that lasts is notified
 	}
-	if s.access.Now().Sub(observedAt) < interval/3 {
+	if w.Access.Now().Sub(observedAt) < interval/3 {
 		return false // a reconcile has just observed it
 	}
 
 	limited, cancel := context.WithTimeout(access.WithCachedKeys(ctx), probeTimeout)
 	defer cancel()
-	report, changesVerdict := s.reconciler.Probe(limited, cluster)
-	s.access.Disconnect(cluster.Name)
+	report, changesVerdict := w.Reconciler.Probe(limited, cluster)
+	w.Access.Disconnect(cluster.Name)
 
-	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) { // a shutdown makes probes fail
+	if ctx.Err() != nil || !w.Fleet.IsManaged(cluster.Name) { // a shutdown makes probes fail
 		return false
 	}
-	return r.publisher.SetHealth(ctx, cluster.Name, report) || changesVerdict
-}
-
-func laterTime(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
+	return w.Out.Publisher.SetHealth(ctx, cluster.Name, report) || changesVerdict
 }

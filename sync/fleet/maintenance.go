@@ -1,25 +1,35 @@
-package sync
+package fleet
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/internal/condition"
 )
 
-// trackMaintenance logs the etcd maintenance, such as compaction and defragmentation, that a reconcile performed or postponed. It
-// then makes sure that the cluster is reconciled again by the time the next maintenance is due.
-func (c *controller) trackMaintenance(managed *managedCluster, cluster desired.Cluster, result reconcile.Result) {
-	maintenance := result.Report.Maintenance
+// A maintenanceState is what the fleet remembers about the etcd maintenance of one cluster.
+type maintenanceState struct {
+	// forecast has the growth of each etcd database, and compacted the bytes that it had in use after its last compaction.
+	forecast  etcdForecast
+	compacted map[string]int64
+	// postponed is why the last reconcile put off maintenance.
+	postponed condition.Condition
+}
+
+// track logs the etcd maintenance, such as compaction and defragmentation, that a reconcile performed or postponed. It returns when
+// the next maintenance is due, or the zero time.
+func (m *maintenanceState) track(log *slog.Logger, cluster desired.Cluster, report apply.Report) (next time.Time) {
+	maintenance := report.Maintenance
 	now := time.Now()
 	for _, action := range maintenance.Actions {
-		log := c.cfg.Log.Info
+		logAction := log.Info
 		if action.Failed {
-			log = c.cfg.Log.Warn
+			logAction = log.Warn
 		}
-		log("etcd maintenance",
+		logAction("etcd maintenance",
 			"cluster", cluster.Name,
 			"operation", action.Operation,
 			"etcd", action.Etcd,
@@ -30,31 +40,29 @@ func (c *controller) trackMaintenance(managed *managedCluster, cluster desired.C
 		)
 	}
 
-	if why := maintenance.Postponed; why.IsSet() && !why.IsSame(managed.postponed) {
-		c.cfg.Log.Info("etcd maintenance postponed", "cluster", cluster.Name, "reason", why.String(), "code", why.Code)
+	if why := maintenance.Postponed; why.IsSet() && !why.IsSame(m.postponed) {
+		log.Info("etcd maintenance postponed", "cluster", cluster.Name, "reason", why.String(), "code", why.Code)
 	}
-	managed.postponed = maintenance.Postponed
+	m.postponed = maintenance.Postponed
 
-	if managed.forecast == nil {
-		managed.forecast = etcdForecast{}
-		managed.etcdCompacted = map[string]int64{}
+	if m.forecast == nil {
+		m.forecast = etcdForecast{}
+		m.compacted = map[string]int64{}
 	}
-	for _, usage := range result.Report.EtcdUsage() {
+	for _, usage := range report.EtcdUsage() {
 		// The database also shrinks when kube-apiserver compacts it.
-		if maintenance.Compacted(usage.Name) || usage.InUse < managed.etcdCompacted[usage.Name] {
-			managed.etcdCompacted[usage.Name] = usage.InUse
+		if maintenance.Compacted(usage.Name) || usage.InUse < m.compacted[usage.Name] {
+			m.compacted[usage.Name] = usage.InUse
 		}
 	}
 
-	next := managed.forecast.addSamples(result.Report.EtcdUsage(), now)
+	next = m.forecast.addSamples(report.EtcdUsage(), now)
 	next = earlierDeadline(next, cluster.Policy.Etcd.NextDefrag(now))
 	next = earlierDeadline(next, maintenance.Postponed.Until)
 	if maintenance.Unfinished() {
 		next = now
 	}
-	if !next.IsZero() && result.Mode != input.ModePlanOnly {
-		c.cfg.Schedule.RequeueNoLaterThan(cluster.Name, next)
-	}
+	return next
 }
 
 // forecastHorizon is the longest delay with which a growing etcd database schedules an extra reconcile. Slower growth is left to

@@ -1,0 +1,11 @@
+package branch
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/test/framework/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.CheckInSession(t, "head.json", savedHead{})
+}
