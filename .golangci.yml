@@ -25,9 +25,7 @@ linters:
     - sloglint # one logging style: attributes instead of formatted text
     - wastedassign # a value that is never read usually means a missing check
 
-    # Size and complexity.
-    - funlen # limits the length of functions
-    - gocognit # limits nesting and branching
+    # Size.
     - nakedret # a bare return in a long function hides what it returns
 
     # Consistent style, so that reviews need not discuss it.
@@ -49,6 +47,7 @@ linters:
     - usetesting # t.Context, t.TempDir, t.Chdir: cleaned up with the test
 
     # Considered and left out:
+    #   funlen, gocognit – a procedure is one function in paragraphs, and a limit would cut it into pieces with one caller each
     #   gochecknoglobals – the tables of resource kinds are globals by design
     #   gosec            – its findings here are file modes and math/rand for jitter
     #   lll              – reviewers judge line length, and AWS calls have long signatures
@@ -87,11 +86,6 @@ linters:
           msg: use the slog.Logger you were handed, not the default one
         - pattern: ^time\.Sleep$
           msg: wait on a timer together with the context; in tests use testing/synctest or a condition
-    funlen:
-      lines: -1 # blank lines and one field to a line make a function easier to read
-      statements: 40
-    gocognit:
-      min-complexity: 20
     misspell:
       ignore-rules: [noteable] # a term of GitLab's API
     modernize:
@@ -122,10 +116,9 @@ linters:
   exclusions:
     generated: strict
     rules:
-      # Long tests are mostly lists of cases or steps. Tests assert the errors and cases that matter to
-      # them, and their work is canceled when they end.
+      # Tests assert the errors and cases that matter to them, and their work is canceled when they end.
       - path: (_test\.go|^test/framework/mototest/.*\.go)$
-        linters: [funlen, gocognit, contextcheck, errcheck, exhaustive, noctx, unparam]
+        linters: [contextcheck, errcheck, exhaustive, noctx, unparam]
       # Closing a reader cannot lose data. Writers are closed explicitly, and that error is checked.
       - linters: [errcheck]
         text: \.Close. is not checked

@@ -114,8 +114,6 @@ func (e *executor) doWrite(ctx context.Context, a action.Action, out *Outcome) e
 }
 
 // changeResource makes the AWS calls of an action. It passes actions on groups and their templates on to [executor.changeGroup].
-//
-//nolint:funlen // it has one case for each action
 func (e *executor) changeResource(ctx context.Context, a action.Action) error {
 	resources := e.resources
 

@@ -98,8 +98,6 @@ type verdict struct {
 //
 // Each pod and target has a clock of its own. Say a group of 200 Spot workers loses one every two minutes, and a new target needs three
 // to become healthy. Its load balancer is never complete, although nothing is wrong with it.
-//
-//nolint:funlen,gocognit // the time limits of one subject read from top to bottom
 func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 	hasRelapsed := func(each unit) bool {
 		return each.isInPlace && !each.created.After(s.Proven) && !each.isBetweenCrashes

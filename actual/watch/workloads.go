@@ -225,8 +225,6 @@ func (p *pass) judgeWorkloads() {
 }
 
 // judgeWorkload returns a workload after an observation that has its pods.
-//
-//nolint:gocognit // one reading of a workload goes from top to bottom
 func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, verdict) {
 	hasNoNode := func(pod kube.Pod) bool { return pod.Node == "" }
 	if slices.Contains(p.Stranded, id) || (p.AcceptsPending && slices.ContainsFunc(p.pods.byWorkload[id], hasNoNode)) {

@@ -84,8 +84,6 @@ func (r request) checkNodes() condition.Condition {
 }
 
 // checkTargets returns a wait if a load balancer would have fewer healthy targets than it is owed, less maxUnavailable.
-//
-//nolint:funlen,gocognit // it is one row of the gate, with its exceptions
 func (r request) checkTargets(balancer Balancer, owed Owed) condition.Condition {
 	wait := func(why string) condition.Condition {
 		return condition.Of(condition.TargetsNeeded, "instance", r.instance, "balancer", balancer.Name(), "why", why, "id", IgnoreAs(balancer.Balancer))

@@ -34,8 +34,6 @@ func OpenFolders(ctx context.Context, stores *kopsstore.Buckets, cluster, pkiURL
 //
 // It publishes the public part of each keyset of the step, so that the next plan shows the rollout. Writes are conditional, so the
 // work of another writer is never lost.
-//
-//nolint:gocognit // read, edit, write and publish go from top to bottom
 func Rotate(
 	ctx context.Context, folders Folders, write kopskeyset.Write, edit func(map[string]string) (map[string]string, error),
 ) (written []string, err error) {

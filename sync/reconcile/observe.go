@@ -21,8 +21,6 @@ const checksTimeout = time.Minute
 
 // observe adds the observation of the running cluster to the input, and compares it with the records of the watch and of the latest
 // rollout. last are the cluster's cached facts, or zero. They are returned with the watch.
-//
-//nolint:funlen,gocognit // the reads of one observation go from top to bottom
 func (run reconcileRun) observe(ctx context.Context, in apply.Input, last healthFacts) (apply.Input, healthFacts) {
 	planner := run.planner
 	planner.Observer.Nodes = in.Kubernetes.Nodes
