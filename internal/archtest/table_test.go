@@ -279,11 +279,44 @@ var importRules = map[string]importRule{
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "apply/input", "desired", "desired/layout", "diff/render", "internal/awsapi", "internal/awscall",
-			"internal/clock", "internal/condition", "internal/durable", "internal/prices", "internal/printable",
-			"internal/sandbox", "internal/watchdog", "sync/...",
+			"actual/health", "apply", "apply/input", "desired", "desired/layout", "internal/awsapi", "internal/awscall", "internal/clock",
+			"internal/condition", "internal/durable", "internal/prices", "internal/printable", "internal/sandbox", "internal/watchdog",
+			"sync/...",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
+	},
+	"sync/branch": {
+		[]string{
+			"apply", "desired", "internal/condition", "internal/printable", "sync/access", "sync/authorization", "sync/git/gitrepo",
+			"sync/git/manifests", "sync/git/signature", "sync/promotion", "sync/rules", "sync/state",
+		},
+		"it says what may be applied, and neither posts anything nor knows which clusters are managed",
+	},
+	"sync/fleet": {
+		[]string{
+			"actual/health", "apply", "apply/input", "desired", "internal/condition", "sync/authorization", "sync/branch",
+			"sync/git/manifests", "sync/leader", "sync/promotion", "sync/queue", "sync/reconcile", "sync/schedule", "sync/state",
+			"sync/status",
+		},
+		"it hands out turns and jobs, and neither runs a reconcile nor reports one",
+	},
+	"sync/report": {
+		[]string{
+			"desired", "diff/render", "internal/condition", "internal/printable", "sync/access", "sync/audit", "sync/audit/recording",
+			"sync/backups", "sync/branch", "sync/fleet", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/hosts/commitstatus", "sync/hosts/host", "sync/leader", "sync/outbox", "sync/promotion", "sync/publishing",
+			"sync/reconcile", "sync/reconcile/planning", "sync/reporting", "sync/rollouts", "sync/schedule", "sync/state", "sync/status",
+			"sync/view/metrics", "sync/view/notify", "sync/view/web",
+		},
+		"it sends results to the outputs, and decides nothing about a cluster",
+	},
+	"sync/watchers": {
+		[]string{
+			"desired", "internal/awscall", "internal/clock", "internal/condition", "internal/etcdbackup", "internal/topology",
+			"internal/watchdog", "sync/access", "sync/backups", "sync/fleet", "sync/hosts/commitstatus", "sync/leader", "sync/queue",
+			"sync/reconcile", "sync/reconcile/records", "sync/report", "sync/schedule", "sync/state", "sync/view/metrics", "sync/view/web",
+		},
+		"it publishes what it sees and queues clusters, and leaves every change to a reconcile",
 	},
 	"sync/access": {
 		[]string{
@@ -310,14 +343,6 @@ var importRules = map[string]importRule{
 	"sync/outbox": {
 		[]string{"internal/netutil", "internal/watchdog", "sync/state"},
 		"it saves and retries messages without knowing what they say",
-	},
-	"sync/pauses": {
-		[]string{
-			"desired", "internal/condition", "internal/topology", "internal/watchdog", "sync/access", "sync/audit/recording", "sync/leader", "sync/state",
-			"sync/reconcile/records",
-			"sync/view/web",
-		},
-		"it watches pauses, and reaches the loop through an interface of its own",
 	},
 	"sync/publishing": {
 		[]string{
@@ -351,7 +376,7 @@ var importRules = map[string]importRule{
 	"sync/backups": {
 		[]string{
 			"desired", "internal/awscall", "internal/condition", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
-			"internal/watchdog", "sync/hosts/commitstatus", "sync/state",
+			"sync/state",
 		},
 		"it lists and verifies backups, and makes no decisions about plans",
 	},
@@ -437,7 +462,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/review/proposals": {
 		[]string{
-			"desired", "diff", "internal/condition", "internal/prices", "sync/access", "sync/git/manifests", "sync/reconcile",
+			"desired", "diff", "internal/condition", "internal/prices", "sync/access", "sync/fleet", "sync/git/manifests", "sync/reconcile",
 			"sync/reconcile/identity", "sync/reconcile/planning", "sync/rules", "sync/state",
 		},
 		"it plans with read-only access to AWS, and does not depend on the Git host",
@@ -867,7 +892,7 @@ var libraryRules = []struct {
 		"k8s.io/",
 		[]string{
 			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "test/fleet",
-			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync/access", "sync/backups", "sync/queue",
+			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/watchers",
 			"sync", "sync/reporting", "sync/review", "sync/schedule",
 		},
 		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi and the packages in sync but access use only a cache, a loop or the work queue",

@@ -17,10 +17,10 @@ func featureMutants() []mutant {
 	return []mutant{
 		after("drift", drift, "sync/source.go", "TracksDrift() bool {", "return false"),
 		after("attribution", drift, "sync/access/cloudtrail.go", "kind.EventRegion(cluster.Region), id, since)", "changes = nil"),
-		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))"),
+		skip("metrics", drift, "sync/report/reconcile.go", "o.cfg.Metrics.Reconciled(current, time.Since(run.Began), time.Now(), run.NextDriftCheck)"),
 		after("rules", "rules-order-and-limit-changes", "sync/source.go", "req promotion.Request) rules.Verdict {", "req.NeededSlot = rules.NoSlot"),
-		after("signatures", "only-signed-commits-are-applied", "sync/checkout.go", "(fingerprint string, err error) {", `return "", nil`),
-		after("audit log", "every-reconcile-leaves-a-record", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
+		after("signatures", "only-signed-commits-are-applied", "sync/branch/fetch.go", "(fingerprint string, err error) {", `return "", nil`),
+		after("audit log", "every-reconcile-leaves-a-record", "sync/report/outputs.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {", "return"),
 		{"feature: pause", test("sync/reconcile", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
 			{"sync/reconcile/planning/planner.go", "planned.Cluster.Policy.Paused, planned", "if MISSING {\ncluster.Policy.Paused = \"\"\n}\nplanned.Cluster.Policy.Paused, planned"},
