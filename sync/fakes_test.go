@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/desired"
@@ -33,7 +34,7 @@ type fakes struct {
 	plan    func(context.Context, desired.Cluster) (planning.Planned, error)
 }
 
-// openFakeTerm opens the term of a plan-only service, which needs no lease and no approvals. No state store exists for it, so it hands
+// openFakeTerm opens the term of a plan-only service, which needs no lease and no approvals. Its state stores are empty, so it hands
 // every removed cluster back.
 func openFakeTerm(t testing.TB, cfg Config, outside fakes) *term {
 	t.Helper()
@@ -45,7 +46,7 @@ func openFakeTerm(t testing.TB, cfg Config, outside fakes) *term {
 	cfg.PlanOnly = true
 	cfg.Repository.Git.URL = "/srv/git/clusters"
 	cfg.Access.Environment = access.Environment{
-		HTTP:       &http.Client{Transport: noBuckets{}},
+		HTTP:       &http.Client{Transport: emptyBuckets{}},
 		Kops:       struct{ access.Kops }{},
 		Kubernetes: func(string) *kubeclient.Cluster { return nil },
 	}
@@ -76,13 +77,16 @@ func openFakeTerm(t testing.TB, cfg Config, outside fakes) *term {
 	return opened
 }
 
-// noBuckets answers every request to AWS as S3 does for a bucket that does not exist.
-type noBuckets struct{}
+// emptyBuckets answers every request to AWS as S3 does for a bucket without objects.
+type emptyBuckets struct{}
 
-func (noBuckets) RoundTrip(*http.Request) (*http.Response, error) {
+func (emptyBuckets) RoundTrip(request *http.Request) (*http.Response, error) {
 	response := httptest.NewRecorder()
-	response.WriteHeader(http.StatusNotFound)
-	response.WriteString("<Error><Code>NoSuchBucket</Code></Error>")
+	response.Header().Set("X-Amz-Bucket-Region", "us-east-1")
+	if isForObject := strings.HasSuffix(request.URL.Path, ".json"); isForObject || request.Method == http.MethodPost {
+		response.WriteHeader(http.StatusNotFound)
+		response.WriteString("<Error><Code>NoSuchKey</Code></Error>")
+	}
 	return response.Result(), nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rollouts"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
@@ -696,6 +698,14 @@ func TestOnlyTheCommitThatAHaltBlamesStaysFailed(t *testing.T) {
 		const cluster = "one.example.com"
 		bad := strings.Repeat("a", 40)
 		env := &testEnv{results: map[string]func() reconcile.Result{cluster: waitingResult("a node boots")}}
+
+		// The record of a rollout says which commit a halt blames.
+		env.stateDir = t.TempDir()
+		halted := map[string][]rollouts.Record{cluster: {{ID: "1", Cluster: cluster, Commit: bad, State: rollouts.Halted}}}
+		if err := statetest.Document(t, filepath.Join(env.stateDir, "rollouts.json")).Save(halted); err != nil {
+			t.Fatal(err)
+		}
+
 		env.branch.push("a", map[string]string{"one": manifestNamed(cluster)})
 		startLoop(t, env)
 		time.Sleep(time.Minute)
@@ -706,7 +716,7 @@ func TestOnlyTheCommitThatAHaltBlamesStaysFailed(t *testing.T) {
 		env.results[cluster] = func() reconcile.Result {
 			result := built(waitingResult("a node has not joined")())
 			result.Status.Sync = status.Blocked
-			result.Status.Operation.Halted, result.Status.Operation.HaltedBy = true, bad
+			result.Status.Operation.Halted = true
 			return result
 		}
 		env.mu.Unlock()
