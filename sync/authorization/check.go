@@ -21,7 +21,7 @@ type History interface {
 	HasCommit(commit string) bool
 	IsDescendant(commit, older string) (bool, error)
 	FindLine(base, head string) (gitrepo.Line, error)
-	ListSteps(line gitrepo.Line, head string) ([]gitrepo.Step, error)
+	ListSteps(between gitrepo.Line, head string) ([]gitrepo.Step, error)
 	File(commit, path string) ([]byte, error)
 }
 
@@ -274,8 +274,8 @@ func (c *Check) takeConfirmations(ctx context.Context) {
 		c.record.Entries[name] = entry.withVersion(hold.wanted, c.head)
 
 		// Say that the head's quorate.yaml is invalid. Its empty text would be stored as "no rules", and end every other hold.
-		if book := c.record.Entries[RulesKey]; !book.HeldSince.IsZero() && c.headRules != nil {
-			c.record.Entries[RulesKey] = Entry{Used: book.Used}.withVersion(*c.headRules, c.head)
+		if rulesEntry := c.record.Entries[RulesKey]; !rulesEntry.HeldSince.IsZero() && c.headRules != nil {
+			c.record.Entries[RulesKey] = Entry{Used: rulesEntry.Used}.withVersion(*c.headRules, c.head)
 		}
 		delete(c.holds, name)
 		c.dueAt = time.Now()

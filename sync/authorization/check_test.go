@@ -134,8 +134,8 @@ func TestCheckFindsWhatACommandHasAppliedFromABranch(t *testing.T) {
 	l.poll()
 	squashed := l.record.Head
 
-	w := walk{Pass: l.check.Begin(t.Context(), squashed), key: one, paths: []string{"prod"}, book: []point{{}}}
-	base, err := w.findBase(point{Version: versionOf(t, one, withTag(manifestOf(one))), commit: strings.Repeat("a", 40)})
+	w := walk{Pass: l.check.Begin(t.Context(), squashed, nil), key: one, paths: []string{"prod"}, authorizedRules: []versionAt{{}}}
+	base, err := w.findBase(versionAt{Version: versionOf(t, one, withTag(manifestOf(one))), commit: strings.Repeat("a", 40)})
 	if want, _ := l.branch.Parent(squashed); err != nil || base != want {
 		t.Errorf("findBase() = %s, %v, want the commit with those manifests, %s", base, err, want)
 	}
@@ -255,9 +255,9 @@ func TestJudgeLocal(t *testing.T) {
 	inDev.Cluster.File = "dev/cluster.yaml"
 
 	recorded := Stored{Serial: 1, Rules: labRules}.withVersion(applied, "a")
-	book, none := &Version{Rules: labRules}, &Version{}
-	inClone := func(manifests Version, book *Version) Local {
-		return Local{Manifests: manifests, Rules: book, Commit: "b", Exists: true, ChangesExisting: true}
+	strict, none := &Version{Rules: labRules}, &Version{}
+	inClone := func(manifests Version, committed *Version) Local {
+		return Local{Manifests: manifests, Rules: committed, Commit: "b", Exists: true, ChangesExisting: true}
 	}
 
 	for name, tt := range map[string]struct {
@@ -267,10 +267,10 @@ func TestJudgeLocal(t *testing.T) {
 		wantMissing string
 		wantSaved   bool
 	}{
-		"what is authorized":                {stored: recorded, local: inClone(applied, book)},
-		"a free change":                     {stored: recorded, local: inClone(tagged, book), wantSaved: true},
-		"a risky change":                    {stored: recorded, local: inClone(open, book), wantMissing: "a security change", wantSaved: true},
-		"a move to dev":                     {stored: recorded, local: inClone(inDev, book), wantMissing: "the rules", wantSaved: true},
+		"what is authorized":                {stored: recorded, local: inClone(applied, strict)},
+		"a free change":                     {stored: recorded, local: inClone(tagged, strict), wantSaved: true},
+		"a risky change":                    {stored: recorded, local: inClone(open, strict), wantMissing: "a security change", wantSaved: true},
+		"a move to dev":                     {stored: recorded, local: inClone(inDev, strict), wantMissing: "the rules", wantSaved: true},
 		"a clone without the rules":         {stored: recorded, local: inClone(applied, none), wantMissing: "the rules", wantSaved: true},
 		"a risky change with invalid rules": {stored: recorded, local: inClone(open, nil), wantMissing: "a security change", wantSaved: true},
 		"a copy outside a clone":            {stored: recorded, local: Local{Manifests: inDev, Rules: none, Exists: true}},
@@ -288,9 +288,9 @@ func TestJudgeLocal(t *testing.T) {
 			local: Local{Manifests: inDev, Rules: none, Commit: "b", Exists: true, OthersRules: labRules}, wantMissing: "the rules", wantSaved: true,
 		},
 		"no rules and no record":       {local: inClone(open, none)},
-		"a free change with no record": {local: inClone(tagged, book), wantMissing: "nothing records", wantSaved: true},
-		"an adoption":                  {local: Local{Manifests: open, Rules: book, Commit: "b", Exists: true}, wantSaved: true},
-		"a new cluster":                {local: Local{Manifests: applied, Rules: book, Commit: "b"}, wantMissing: "a security change", wantSaved: true},
+		"a free change with no record": {local: inClone(tagged, strict), wantMissing: "nothing records", wantSaved: true},
+		"an adoption":                  {local: Local{Manifests: open, Rules: strict, Commit: "b", Exists: true}, wantSaved: true},
+		"a new cluster":                {local: Local{Manifests: applied, Rules: strict, Commit: "b"}, wantMissing: "a security change", wantSaved: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := JudgeLocal(t.Context(), &lab{}, tt.stored, tt.local)

@@ -17,7 +17,7 @@ import (
 // A clusterVerdict says how far one cluster and its rules are authorized.
 type clusterVerdict struct {
 	result
-	book result
+	judgedRules result
 	// wanted is the head's version, and entry is the one to save.
 	wanted Version
 	entry  Entry
@@ -25,10 +25,10 @@ type clusterVerdict struct {
 
 // A past is what is known of a cluster before a pass.
 type past struct {
-	// start is its last authorized version, and book the result for the rules that it had then.
-	start point
-	book  result
-	entry Entry
+	// start is its last authorized version, and judgedRules the result for the rules that it had then.
+	start       versionAt
+	judgedRules result
+	entry       Entry
 	// stored is what its state store has. It is zero if there is nothing, or if start does not rest on it.
 	stored Stored
 	// claimed is a document in a store that only the head names. The author may have written it, so it can only add needs.
@@ -40,11 +40,11 @@ func (p *Pass) judgeCluster(ctx context.Context, wanted Version, paths []string)
 	name := wanted.Cluster.Name
 	entry := p.record.Entries[name]
 	if p.startErr != nil {
-		return p.postpone(wanted, past{book: p.book}, p.startErr)
+		return p.postpone(wanted, past{judgedRules: p.judgedRules}, p.startErr)
 	}
 	if p.needsNoWalk(wanted, paths) {
 		accepted := p.accept(wanted)
-		return clusterVerdict{result: accepted, book: p.book, wanted: wanted, entry: p.advanceEntry(entry, accepted)}
+		return clusterVerdict{result: accepted, judgedRules: p.judgedRules, wanted: wanted, entry: p.advanceEntry(entry, accepted)}
 	}
 
 	before, err := p.findPast(ctx, wanted.Cluster)
@@ -53,7 +53,7 @@ func (p *Pass) judgeCluster(ctx context.Context, wanted Version, paths []string)
 	}
 
 	judged := p.judgeSince(ctx, before, wanted, paths)
-	verdict := clusterVerdict{result: judged, book: before.book, wanted: wanted, entry: before.entry}
+	verdict := clusterVerdict{result: judged, judgedRules: before.judgedRules, wanted: wanted, entry: before.entry}
 	if before.entry.MayExist {
 		verdict = p.checkExisting(ctx, verdict, paths)
 	}
@@ -62,7 +62,7 @@ func (p *Pass) judgeCluster(ctx context.Context, wanted Version, paths []string)
 	}
 
 	verdict.entry = p.advanceEntry(verdict.entry, verdict.result)
-	if verdict.book.refusal.isSet() && verdict.entry.HeldSince.IsZero() {
+	if verdict.judgedRules.refusal.isSet() && verdict.entry.HeldSince.IsZero() {
 		verdict.entry.HeldSince = cmp.Or(before.entry.HeldSince, time.Now().UTC().Truncate(time.Second))
 	}
 
@@ -73,7 +73,7 @@ func (p *Pass) judgeCluster(ctx context.Context, wanted Version, paths []string)
 	}
 
 	// While the cluster has rules of its own, each pass must begin at those.
-	if verdict.book.newest().Rules == p.RulesText {
+	if verdict.judgedRules.newest().Rules == p.RulesText {
 		verdict.entry.Serial = max(verdict.entry.Serial, serial)
 	}
 	return verdict
@@ -89,7 +89,7 @@ func (p *Pass) needsNoWalk(wanted Version, paths []string) bool {
 	case known.isStale:
 		return false
 	case known.Serial == 0:
-		return entry.Serial == 0 && !p.book.hasRules()
+		return entry.Serial == 0 && !p.judgedRules.hasRules()
 	}
 	isStored := known.Serial <= entry.Serial && known.Identity == wanted.identity() && known.Rules == p.RulesText
 	return isStored && entry.HeldSince.IsZero() && !p.hasCommitsFor(paths, entry.Commit)
@@ -97,14 +97,14 @@ func (p *Pass) needsNoWalk(wanted Version, paths []string) bool {
 
 // postpone returns the verdict for a cluster that cannot be judged now.
 func (p *Pass) postpone(wanted Version, before past, err error) clusterVerdict {
-	waiting := result{reached: []point{before.start}, refusal: refusal{commit: p.head, err: err}}
-	return clusterVerdict{result: waiting, book: before.book, wanted: wanted, entry: before.entry}
+	waiting := result{reached: []versionAt{before.start}, refusal: refusal{commit: p.head, err: err}}
+	return clusterVerdict{result: waiting, judgedRules: before.judgedRules, wanted: wanted, entry: before.entry}
 }
 
 // findPast returns where a cluster was last authorized. Its state store decides, unless the service knows of something newer.
 func (p *Pass) findPast(ctx context.Context, wanted desired.Cluster) (past, error) {
 	name := wanted.Name
-	before := past{book: p.book, entry: p.record.Entries[name]}
+	before := past{judgedRules: p.judgedRules, entry: p.record.Entries[name]}
 	if before.entry.Commit == "" {
 		entry, err := p.findEntry(ctx, name)
 		if err != nil {
@@ -136,14 +136,14 @@ func (p *Pass) findPast(ctx context.Context, wanted desired.Cluster) (past, erro
 	p.check.remember(name, stored)
 
 	// A cluster that was deleted has no past. One that still exists is found in AWS.
-	start := stored.readPoint(name)
+	start := stored.readVersionAt(name)
 	isDeleted := start.Cluster.Policy.Deletion && before.entry.Identity == ""
 	switch {
 	case stored.Serial == 0 || isDeleted:
 	case !isTrusted:
 		before.claimed = stored
 	case stored.Serial > before.entry.Serial:
-		before.start, before.stored, before.book = start, stored, p.judgeRulesOf(ctx, stored)
+		before.start, before.stored, before.judgedRules = start, stored, p.judgeRulesOf(ctx, stored)
 		before.entry.Commit, before.entry.Identity = cmp.Or(stored.Commit, before.entry.Commit), stored.Identity
 		before.entry.Region, before.entry.ConfigBase, before.entry.MayExist = location.Region, location.ConfigBase, false
 	case stored.Identity == before.entry.Identity:
@@ -156,16 +156,16 @@ func (p *Pass) findPast(ctx context.Context, wanted desired.Cluster) (past, erro
 // judgeRulesOf judges the head's rules from those that a cluster has stored. Say that one commit moves the cluster to another
 // repository, and leaves quorate.yaml behind. The service there has never known any rules.
 func (p *Pass) judgeRulesOf(ctx context.Context, stored Stored) result {
-	if i := slices.IndexFunc(p.book.reached, func(at point) bool { return at.Rules == stored.Rules }); i >= 0 {
-		book := p.book
-		book.reached = book.reached[i:]
-		return book
+	if i := slices.IndexFunc(p.judgedRules.reached, func(at versionAt) bool { return at.Rules == stored.Rules }); i >= 0 {
+		judged := p.judgedRules
+		judged.reached = judged.reached[i:]
+		return judged
 	}
 
-	book, _ := p.books.get([2]string{stored.RulesCommit, stored.Rules}, func() (result, error) {
+	judged, _ := p.judgedRulesSince.get([2]string{stored.RulesCommit, stored.Rules}, func() (result, error) {
 		return p.judgeRules(ctx, Entry{Commit: stored.RulesCommit, Identity: stored.Rules}), nil
 	})
-	return book
+	return judged
 }
 
 // trustsStore reports whether an authorized file under approvals names the state store of a cluster that the service does not know.
@@ -183,20 +183,21 @@ func (p *Pass) trustsStore(cluster desired.Cluster) bool {
 // judgeSince walks from a cluster's past to the head.
 func (p *Pass) judgeSince(ctx context.Context, before past, wanted Version, paths []string) result {
 	if claimed := before.claimed; claimed.Serial != 0 {
-		told := past{start: claimed.readPoint(wanted.Cluster.Name), book: before.book, stored: claimed}
+		told := past{start: claimed.readVersionAt(wanted.Cluster.Name), judgedRules: before.judgedRules, stored: claimed}
 		if judged := p.judgeSince(ctx, told, wanted, paths); judged.refusal.isSet() {
-			return result{reached: []point{before.start}, refusal: judged.refusal}
+			return result{reached: []versionAt{before.start}, refusal: judged.refusal}
 		}
 	}
 
 	isSame := before.start.isUnknown && before.entry.Identity == wanted.identity()
-	if isSame || !before.book.hasApprovals() {
+	if isSame || !before.judgedRules.hasApprovals() {
 		return p.accept(wanted)
 	}
 
 	w := walk{
-		Pass: p, key: wanted.Cluster.Name, book: before.book.reached, paths: append(slices.Clip(paths), folderOf(before.start.Cluster.File)),
-		used: before.entry.Used, usedHeads: before.stored.Used, approved: before.stored.Approved,
+		Pass: p, key: wanted.Cluster.Name, authorizedRules: before.judgedRules.reached,
+		paths: append(slices.Clip(paths), folderOf(before.start.Cluster.File)),
+		used:  before.entry.Used, usedHeads: before.stored.Used, approved: before.stored.Approved,
 	}
 	return w.run(ctx, before.start, wanted)
 }
@@ -209,12 +210,12 @@ const unknownPast = "the cluster exists, and nothing records what was authorized
 func (p *Pass) checkExisting(ctx context.Context, asNew clusterVerdict, paths []string) clusterVerdict {
 	verdict := asNew
 	verdict.entry.MayExist = false
-	if !asNew.book.hasApprovals() {
+	if !asNew.judgedRules.hasApprovals() {
 		return verdict
 	}
 
 	// Say that the reviewers have approved the release of such a cluster. Their plan has shown all of its manifests.
-	unknown := past{start: point{commit: p.record.Head, isUnknown: true}, book: asNew.book}
+	unknown := past{start: versionAt{commit: p.record.Head, isUnknown: true}, judgedRules: asNew.judgedRules}
 	if asNew.refusal.isSet() {
 		if !p.check.Baseline()[asNew.wanted.Cluster.Name].IsUnknown {
 			return asNew
@@ -244,9 +245,9 @@ func (p *Pass) checkExisting(ctx context.Context, asNew clusterVerdict, paths []
 }
 
 // addFreeGrowth returns the authorized manifests with the workers that wanted adds, unless those need an approval.
-func addFreeGrowth(book rules.Rules, authorized, wanted desired.Cluster) desired.Cluster {
+func addFreeGrowth(inForce rules.Rules, authorized, wanted desired.Cluster) desired.Cluster {
 	growth := rules.ClusterChange{Path: authorized.File, Risks: []diff.Risk{diff.RiskInPlace}}
-	if len(book.RequiredApprovals(rules.Proposal{Changes: []rules.ClusterChange{growth}})) > 0 {
+	if len(inForce.RequiredApprovals(rules.Proposal{Changes: []rules.ClusterChange{growth}})) > 0 {
 		return authorized
 	}
 	return authorized.WithAtLeast(wanted.WorkerSizes())
@@ -263,7 +264,7 @@ func keepGrowth(verdict clusterVerdict) result {
 	}
 
 	before := newest.Cluster.WorkerSizes()
-	sizes := addFreeGrowth(verdict.book.newest().parseRules(), newest.Cluster, verdict.wanted.Cluster).WorkerSizes()
+	sizes := addFreeGrowth(verdict.judgedRules.newest().parseRules(), newest.Cluster, verdict.wanted.Cluster).WorkerSizes()
 	maps.DeleteFunc(sizes, func(group string, size desired.Size) bool {
 		hasPassed := slices.ContainsFunc(judged.waiting, func(m passedMerge) bool { return slices.Contains(m.grown, group) })
 		return size == before[group] || (size.Min == before[group].Min && !hasPassed)
@@ -281,7 +282,7 @@ func keepGrowth(verdict clusterVerdict) result {
 func (p *Pass) store(ctx context.Context, before past, verdict clusterVerdict) (serial int64, _ error) {
 	settled := verdict.settled
 	isKnown := settled.Cluster.ConfigBase != "" && !verdict.entry.MayExist
-	isNeeded := before.stored.Serial != 0 || before.entry.Serial != 0 || verdict.book.hasRules()
+	isNeeded := before.stored.Serial != 0 || before.entry.Serial != 0 || verdict.judgedRules.hasRules()
 	if !isKnown || !isNeeded || p.check.cfg.OnlyMonitors() {
 		return before.stored.Serial, nil
 	}
@@ -293,8 +294,8 @@ func (p *Pass) store(ctx context.Context, before past, verdict clusterVerdict) (
 	}
 
 	next := before.stored.withVersion(settled.Version, settled.commit)
-	book := verdict.book.newest()
-	next.Rules, next.RulesCommit = book.Rules, book.commit
+	inForce := verdict.judgedRules.newest()
+	next.Rules, next.RulesCommit = inForce.Rules, inForce.commit
 	for _, pull := range verdict.pulls {
 		next.Used = keepLast(append(slices.Clip(next.Used), pull.Head))
 	}

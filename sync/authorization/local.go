@@ -47,21 +47,21 @@ type LocalVerdict struct {
 // is stored, or if the difference needs nothing.
 func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Local) (LocalVerdict, error) {
 	wanted := local.Manifests
-	start := stored.readPoint(wanted.Cluster.Name)
+	start := stored.readVersionAt(wanted.Cluster.Name)
 	hasPast := stored.Serial != 0 && (local.Exists || !start.Cluster.Policy.Deletion || wanted.Cluster.Policy.Deletion)
 
 	// A copy of the manifests alone has no place. It does not take the cluster away from its environment or its rules.
 	verdict := LocalVerdict{HasPast: hasPast}
-	book := Version{Rules: stored.Rules}
-	wantedRules := *cmp.Or(local.Rules, &book)
+	authorizedRules := Version{Rules: stored.Rules}
+	wantedRules := *cmp.Or(local.Rules, &authorizedRules)
 	if isLoose := local.Commit == "" && wantedRules.Rules == ""; hasPast && isLoose {
-		wanted.Cluster.File, wantedRules = stored.File, book
+		wanted.Cluster.File, wantedRules = stored.File, authorizedRules
 		verdict.Rules, verdict.File = stored.Rules, stored.File
 	}
 	if !hasPast {
-		start, book = point{isUnknown: local.Exists}, Version{Rules: cmp.Or(local.OthersRules, wantedRules.Rules)}
+		start, authorizedRules = versionAt{isUnknown: local.Exists}, Version{Rules: cmp.Or(local.OthersRules, wantedRules.Rules)}
 	}
-	if hasPast && len(ListEdits(book, wantedRules)) > 0 {
+	if hasPast && len(ListEdits(authorizedRules, wantedRules)) > 0 {
 		verdict.ReplacesRulesOf = stored.RulesCommit
 	}
 	verdict.KnownRules = []string{stored.Rules, wantedRules.Rules}
@@ -71,24 +71,24 @@ func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Loc
 	if next.Rules != wantedRules.Rules {
 		next.Rules, next.RulesCommit = wantedRules.Rules, local.Commit
 	}
-	needsNoRecord := stored.Serial == 0 && !book.parseRules().HasApprovals()
+	needsNoRecord := stored.Serial == 0 && !authorizedRules.parseRules().HasApprovals()
 	if needsNoRecord || (hasPast && next.says(stored)) {
 		return verdict, nil
 	}
 
 	verdict.Next = &next
 	if isAdopted := !hasPast && local.Exists && !local.ChangesExisting; isAdopted {
-		start = point{Version: wanted}
+		start = versionAt{Version: wanted}
 	}
 
-	needs, mayNeed, err := listClusterNeeds(book.parseRules(), start, wanted, func() (Assessment, error) {
+	needs, mayNeed, err := listClusterNeeds(authorizedRules.parseRules(), start, wanted, func() (Assessment, error) {
 		return assessor.Assess(ctx, start.clusterOrNil(), wanted.Cluster)
 	})
 	if errors.Is(err, ErrUnrenderable) {
 		verdict.Missing = err.Error()
 		return verdict, nil
 	}
-	if needs = slices.Concat(listRulesNeeds(book.parseRules(), book, wantedRules), needs, mayNeed); len(needs) > 0 {
+	if needs = slices.Concat(listRulesNeeds(authorizedRules.parseRules(), authorizedRules, wantedRules), needs, mayNeed); len(needs) > 0 {
 		verdict.Missing = describeLocalNeeds(needs, start)
 	}
 	return verdict, err
@@ -96,12 +96,12 @@ func JudgeLocal(ctx context.Context, assessor Assessor, stored Stored, local Loc
 
 // releaseID returns the ID that passes manifests and their rules without their approvals. A service and a command print the same one.
 // Each write changes the serial, so the ID cannot apply the same manifests again after their revert.
-func releaseID(manifests, book Version, serial int64) string {
+func releaseID(manifests, wantedRules Version, serial int64) string {
 	const effect = "apply manifests that lack their approvals"
-	return manifests.Cluster.Confirmations().Request(confirm.ApplyUnapproved, effect, manifests.identity(), book.Rules, strconv.FormatInt(serial, 10)).ID
+	return manifests.Cluster.Confirmations().Request(confirm.ApplyUnapproved, effect, manifests.identity(), wantedRules.Rules, strconv.FormatInt(serial, 10)).ID
 }
 
-func describeLocalNeeds(needs rules.Needs, start point) string {
+func describeLocalNeeds(needs rules.Needs, start versionAt) string {
 	missing := "the manifests need " + strings.TrimSuffix(needs.String(), ".")
 	if start.isUnknown {
 		return unknownPast + missing

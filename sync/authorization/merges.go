@@ -17,45 +17,45 @@ type merge struct {
 	parent, commit string
 	// pull is the pull request that the Git host names, or zero.
 	pull int
-	// sides are the other parents, if it is a merge commit. later are the commits that follow it on the line, up to the next merge commit.
+	// sides are the other parents, if it is a merge commit. later are the commits that follow it on the branch, up to the next merge commit.
 	sides, later []string
 }
 
-// A line has the commits from one that is authorized to a later one, oldest first.
-type line struct {
+// A commitRange has the commits from one that is authorized to a later one, oldest first.
+type commitRange struct {
 	steps []gitrepo.Step
 	// isWhole is set if the steps begin at the first of those commits. After a force push, they begin where the two have parted.
 	isWhole bool
 }
 
-// readLine returns the line between two commits. It has no steps if the mirror lacks base, or if there are too many.
-func (p *Pass) readLine(base, tip string) (line, error) {
-	return p.lines.get(base+" "+tip, func() (line, error) {
+// readRange returns the range between two commits. It has no steps if the mirror lacks base, or if there are too many.
+func (p *Pass) readRange(base, tip string) (commitRange, error) {
+	return p.ranges.get(base+" "+tip, func() (commitRange, error) {
 		if base == tip {
-			return line{isWhole: true}, nil
+			return commitRange{isWhole: true}, nil
 		}
 
 		history := p.check.cfg.History
 		found, err := history.FindLine(base, tip)
 		if err != nil || (found.IsZero() && base != "") {
-			return line{}, err
+			return commitRange{}, err
 		}
 
 		steps, err := history.ListSteps(found, tip)
 		if errors.Is(err, gitrepo.ErrTooLarge) {
-			return line{}, nil
+			return commitRange{}, nil
 		}
-		return line{steps: steps, isWhole: found.ReachesBase || base == ""}, err
+		return commitRange{steps: steps, isWhole: found.ReachesBase || base == ""}, err
 	})
 }
 
 // hasCommitsFor reports whether a commit between since and the head is known to have changed one of the paths.
 func (p *Pass) hasCommitsFor(paths []string, since string) bool {
-	found, _ := p.readLine(since, p.head) // without it, the caller goes by the two ends
+	found, _ := p.readRange(since, p.head) // without it, the caller goes by the two ends
 	return found.isWhole && slices.ContainsFunc(found.steps, func(step gitrepo.Step) bool { return containsAny(paths, step.Paths) })
 }
 
-// listCommits returns a merge for each commit of a line that changes the version. To miss one only joins two differences into one.
+// listCommits returns a merge for each commit of a range that changes the version. To miss one only joins two differences into one.
 func (w *walk) listCommits(steps []gitrepo.Step, before Version) ([]merge, error) {
 	var merges []merge
 	for i, step := range steps {
@@ -95,7 +95,7 @@ const maxSearchedVersions = 50
 //
 // Say that on call applies an edit from a branch, which is then squashed. The mirror lacks the authorized commit, but a later one has
 // the same manifests.
-func (w *walk) findBase(start point) (string, error) {
+func (w *walk) findBase(start versionAt) (string, error) {
 	isNew := start.commit == "" && start.identity() == "" && !start.isUnknown
 	switch {
 	case w.check.cfg.History.HasCommit(start.commit), isNew && w.check.cfg.IsCommand:
@@ -104,7 +104,7 @@ func (w *walk) findBase(start point) (string, error) {
 		return w.record.Head, nil
 	}
 
-	all, err := w.readLine("", w.head)
+	all, err := w.readRange("", w.head)
 	if err != nil {
 		return "", err
 	}
@@ -119,17 +119,17 @@ func (w *walk) findBase(start point) (string, error) {
 }
 
 // listChanges returns the commits that lead from an authorized version to wanted, which the head has.
-func (w *walk) listChanges(start point, wanted Version) ([]merge, error) {
+func (w *walk) listChanges(start versionAt, wanted Version) ([]merge, error) {
 	base, err := w.findBase(start)
 	if err != nil {
 		return nil, err
 	}
-	found, err := w.readLine(base, w.head)
+	found, err := w.readRange(base, w.head)
 	if err != nil {
 		return nil, err
 	}
 
-	// The line may begin at another version than start, which has the workers of a hold or the edits of a command. And a force push
+	// The range may begin at another version than start, which has the workers of a hold or the edits of a command. And a force push
 	// takes back what it drops, which no pull request has approved.
 	var merges []merge
 	before := start.Version
@@ -173,7 +173,7 @@ func (w *walk) listChanges(start point, wanted Version) ([]merge, error) {
 
 // listSide returns the merges that a merge commit brings with one of its other parents.
 func (w *walk) listSide(ctx context.Context, parent, side string) ([]merge, error) {
-	found, err := w.readLine(parent, side)
+	found, err := w.readRange(parent, side)
 	if err != nil || len(found.steps) == 0 || found.steps[0].Parent == "" {
 		return nil, err
 	}

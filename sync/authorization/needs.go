@@ -8,20 +8,20 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// listRulesNeeds returns the approvals that book asks for a difference between two versions of the rules.
-func listRulesNeeds(book rules.Rules, from, to Version) rules.Needs {
+// listRulesNeeds returns the approvals that the rules in force ask for a difference between two versions of the rules.
+func listRulesNeeds(inForce rules.Rules, from, to Version) rules.Needs {
 	if len(ListEdits(from, to)) == 0 {
 		return nil
 	}
-	return book.RequiredApprovals(rules.Proposal{ChangesRules: true})
+	return inForce.RequiredApprovals(rules.Proposal{ChangesRules: true})
 }
 
 // listClusterNeeds returns [Query.Needs] and [Query.MayNeed] for a difference between two versions of a cluster. assess runs kops on
 // them, and is called only if their risks matter.
-func listClusterNeeds(book rules.Rules, from point, to Version, assess func() (Assessment, error)) (needs, mayNeed rules.Needs, _ error) {
+func listClusterNeeds(inForce rules.Rules, from versionAt, to Version, assess func() (Assessment, error)) (needs, mayNeed rules.Needs, _ error) {
 	before, after := from.Cluster, to.Cluster
 	if from.isUnknown {
-		return book.RequiredApprovals(rules.Proposal{Unknown: []string{after.Name}}), nil, nil
+		return inForce.RequiredApprovals(rules.Proposal{Unknown: []string{after.Name}}), nil, nil
 	}
 	if len(ListEdits(from.Version, to)) == 0 {
 		return nil, nil, nil
@@ -33,7 +33,7 @@ func listClusterNeeds(book rules.Rules, from point, to Version, assess func() (A
 		if before.Name != "" {
 			proposal.Manifests = map[string]string{after.Name: before.File}
 		}
-		return book.RequiredApprovals(proposal)
+		return inForce.RequiredApprovals(proposal)
 	}
 
 	everyRisk := slices.DeleteFunc(diff.Risks(), func(risk diff.Risk) bool { return risk == diff.RiskNothing })

@@ -34,15 +34,15 @@ type Pass struct {
 	applied map[string]string
 	// startErr is set if it is unknown where the branch was last authorized.
 	startErr error
-	// book is the result for the service's rules. headRules are the head's, or nil if they are invalid or headErr is set.
-	book      result
-	headRules *Version
-	headErr   error
+	// judgedRules is the result for the service's rules. headRules are the head's, or nil if they are invalid or headErr is set.
+	judgedRules result
+	headRules   *Version
+	headErr     error
 
 	// The clusters of a pass share these answers.
-	lines      memo[string, line]
-	namedPulls memo[string, int]
-	books      memo[[2]string, result]
+	ranges           memo[string, commitRange]
+	namedPulls       memo[string, int]
+	judgedRulesSince memo[[2]string, result]
 }
 
 // Begin judges the rules of a head. applied has the commit that the service has last applied to each cluster, as far as it knows.
@@ -55,32 +55,32 @@ func (c *Check) Begin(ctx context.Context, head string, applied map[string]strin
 
 	entry := p.record.Entries[RulesKey]
 	if p.startErr == nil {
-		p.book = p.judgeRules(ctx, entry)
+		p.judgedRules = p.judgeRules(ctx, entry)
 	} else {
-		p.book = result{reached: []point{{Version: *cmp.Or(p.headRules, &Version{})}}}
+		p.judgedRules = result{reached: []versionAt{{Version: *cmp.Or(p.headRules, &Version{})}}}
 	}
 
-	p.RulesText = p.book.newest().Rules
-	p.Rules = p.book.newest().parseRules()
-	switch why := p.book.refusal; {
+	p.RulesText = p.judgedRules.newest().Rules
+	p.Rules = p.judgedRules.newest().parseRules()
+	switch why := p.judgedRules.refusal; {
 	case why.err != nil:
 		p.RulesHold = why.describeWait()
 	case why.isSet():
 		p.RulesHold = condition.Of(condition.RulesNotApproved, "commit", printable.ShortHash(why.commit), "why", why.missing)
 	}
 
-	p.record.Entries[RulesKey] = p.advanceEntry(entry, p.book)
+	p.record.Entries[RulesKey] = p.advanceEntry(entry, p.judgedRules)
 	return p
 }
 
 // judgeRules walks from authorized rules to those of the head. Invalid rules are not judged: they block every change by themselves.
 func (p *Pass) judgeRules(ctx context.Context, from Entry) result {
-	start := point{Version: Version{Rules: from.Identity}, commit: from.Commit}
+	start := versionAt{Version: Version{Rules: from.Identity}, commit: from.Commit}
 	switch {
 	case p.headErr != nil:
-		return result{reached: []point{start}, refusal: refusal{commit: p.head, err: p.headErr}}
+		return result{reached: []versionAt{start}, refusal: refusal{commit: p.head, err: p.headErr}}
 	case p.headRules == nil:
-		return result{reached: []point{start}, settled: start}
+		return result{reached: []versionAt{start}, settled: start}
 	}
 
 	w := walk{Pass: p, key: RulesKey, paths: []string{rules.File}, used: from.Used}
@@ -122,21 +122,21 @@ func (p *Pass) Finish(ctx context.Context, units map[string]manifests.Unit) (_ m
 
 	holds := map[string]Hold{}
 	baseline := p.listMissing(verdicts)
-	mustRetry := p.book.refusal.err != nil || rulesErr != nil
+	mustRetry := p.judgedRules.refusal.err != nil || rulesErr != nil
 	for name, verdict := range verdicts {
 		if hold, isHeld := p.describeHold(verdict); isHeld {
 			holds[name] = hold
 		}
 
-		mustRetry = mustRetry || verdict.refusal.err != nil || verdict.book.refusal.err != nil
+		mustRetry = mustRetry || verdict.refusal.err != nil || verdict.judgedRules.refusal.err != nil
 		if verdict.refusal.missing != "" {
 			baseline[name] = Base{Version: verdict.newest().Version, IsHeld: true, IsUnknown: verdict.newest().isUnknown}
 		}
 	}
 
 	isInvalid := p.headRules == nil && p.RulesText != "" && !p.RulesHold.IsSet()
-	if isInvalid || p.book.refusal.missing != "" {
-		baseline[RulesKey] = Base{Version: p.book.newest().Version, IsHeld: !isInvalid}
+	if isInvalid || p.judgedRules.refusal.missing != "" {
+		baseline[RulesKey] = Base{Version: p.judgedRules.newest().Version, IsHeld: !isInvalid}
 	}
 
 	c := p.check
@@ -211,21 +211,21 @@ func (p *Pass) storeRulesOfInvalid(ctx context.Context, units map[string]manifes
 		isInvalid := func(path string) bool {
 			return len(units[path].Errors()) > 0 && containsAny([]string{path}, []string{file})
 		}
-		if isJudged || entry.ConfigBase == "" || !p.book.hasRules() || !slices.ContainsFunc(slices.Collect(maps.Keys(units)), isInvalid) {
+		if isJudged || entry.ConfigBase == "" || !p.judgedRules.hasRules() || !slices.ContainsFunc(slices.Collect(maps.Keys(units)), isInvalid) {
 			continue
 		}
 
 		before, err := p.findPast(ctx, entry.locate(name))
 		if err == nil {
-			unchanged := result{reached: []point{before.start}, settled: before.start, waiting: []passedMerge{{approved: before.stored.Approved}}}
-			before.entry.Serial, err = p.store(ctx, before, clusterVerdict{result: unchanged, book: before.book, entry: before.entry})
+			unchanged := result{reached: []versionAt{before.start}, settled: before.start, waiting: []passedMerge{{approved: before.stored.Approved}}}
+			before.entry.Serial, err = p.store(ctx, before, clusterVerdict{result: unchanged, judgedRules: before.judgedRules, entry: before.entry})
 		}
 
 		switch {
 		case err != nil:
 			p.check.cfg.Log.Warn("cannot store the rules with a cluster", "cluster", name, "error", err)
 			failed = err
-		case before.entry.Serial > entry.Serial && before.book.newest().Rules == p.RulesText:
+		case before.entry.Serial > entry.Serial && before.judgedRules.newest().Rules == p.RulesText:
 			p.record.Entries[name] = before.entry
 		}
 	}
@@ -235,12 +235,12 @@ func (p *Pass) storeRulesOfInvalid(ctx context.Context, units map[string]manifes
 // describeHold returns the hold of a cluster that lacks approvals, or whose rules do.
 func (p *Pass) describeHold(verdict clusterVerdict) (Hold, bool) {
 	authorized, wanted := verdict.newest(), verdict.wanted.Cluster
-	book := verdict.book.newest().parseRules()
-	environment := book.EnvironmentFor(cmp.Or(authorized.Cluster.File, wanted.File))
+	inForce := verdict.judgedRules.newest().parseRules()
+	environment := inForce.EnvironmentFor(cmp.Or(authorized.Cluster.File, wanted.File))
 
 	// The new rules may have a freeze, so the old ones are not enough to go on with.
 	why, since := verdict.refusal, verdict.entry.HeldSince
-	if edit := verdict.book.refusal; edit.isSet() && len(environment.Approvals) > 0 && (edit.err == nil || !why.isSet()) {
+	if edit := verdict.judgedRules.refusal; edit.isSet() && len(environment.Approvals) > 0 && (edit.err == nil || !why.isSet()) {
 		edit.missing = "it edits " + rules.File + ", " + edit.missing
 		if why.missing != "" {
 			edit.missing += "; for the manifests of commit " + printable.ShortHash(why.commit) + ", " + why.missing
@@ -256,13 +256,13 @@ func (p *Pass) describeHold(verdict clusterVerdict) (Hold, bool) {
 		hold.confirmIn = wanted
 	}
 	if authorized.Cluster.Name != "" {
-		hold.Cluster = addFreeGrowth(book, authorized.Cluster, wanted).WithPauseOf(wanted)
+		hold.Cluster = addFreeGrowth(inForce, authorized.Cluster, wanted).WithPauseOf(wanted)
 	}
 
 	if why.err != nil {
 		hold.Reason = why.describeWait()
 	} else {
-		hold.id = releaseID(verdict.wanted, *cmp.Or(p.headRules, &Version{Rules: verdict.book.newest().Rules}), p.check.findKnown(wanted.Name).Serial)
+		hold.id = releaseID(verdict.wanted, *cmp.Or(p.headRules, &Version{Rules: verdict.judgedRules.newest().Rules}), p.check.findKnown(wanted.Name).Serial)
 		hold.Reason = condition.Of(condition.NotApproved, "commit", printable.ShortHash(why.commit), "why", why.missing, "id", hold.id).
 			WithSince(since)
 	}

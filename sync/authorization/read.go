@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// A point is a version, and a commit that has it.
-type point struct {
+// A versionAt is a version, and a commit that has it.
+type versionAt struct {
 	Version
 	commit string
 	// isUnknown is set in place of the version of a cluster that exists.
@@ -39,12 +39,12 @@ func (w *walk) readVersion(commit string) (*Version, error) {
 
 // rulesAt returns those of the cluster's authorized rules that were in force at a commit.
 func (w *walk) rulesAt(commit string) rules.Rules {
-	for _, at := range slices.Backward(w.book[1:]) {
+	for _, at := range slices.Backward(w.authorizedRules[1:]) {
 		if isLater, err := w.check.cfg.History.IsDescendant(commit, at.commit); isLater || err != nil {
 			return at.parseRules()
 		}
 	}
-	return w.book[0].parseRules()
+	return w.authorizedRules[0].parseRules()
 }
 
 // findRulesFor returns the rules that were in force when a merge reached the branch.
@@ -52,7 +52,7 @@ func (w *walk) rulesAt(commit string) rules.Rules {
 // Say that approvals are added to the rules, and Ann then runs git pull over a commit of her own, and pushes. Her commit does not
 // descend from those rules, but it has reached the branch after them.
 func (w *walk) findRulesFor(ctx context.Context, m merge) (rules.Rules, error) {
-	for _, at := range slices.Backward(w.book[1:]) {
+	for _, at := range slices.Backward(w.authorizedRules[1:]) {
 		if isLater, err := w.check.cfg.History.IsDescendant(cmp.Or(m.parent, m.commit), at.commit); isLater || err != nil {
 			return at.parseRules(), err
 		}
@@ -63,22 +63,22 @@ func (w *walk) findRulesFor(ctx context.Context, m merge) (rules.Rules, error) {
 			return at.parseRules(), err
 		}
 	}
-	return w.book[0].parseRules(), nil
+	return w.authorizedRules[0].parseRules(), nil
 }
 
 // readEntry returns the version that an entry names. It is unknown if neither this process nor the mirror has it.
-func (p *Pass) readEntry(name string, entry Entry) (point, error) {
+func (p *Pass) readEntry(name string, entry Entry) (versionAt, error) {
 	if entry.Identity == "" {
-		return point{commit: entry.Commit}, nil
+		return versionAt{commit: entry.Commit}, nil
 	}
 
 	if known := p.check.findKnown(name); known.Identity == entry.Identity {
-		found := known.readPoint(name)
+		found := known.readVersionAt(name)
 		found.commit = entry.Commit
 		return found, nil
 	}
 
-	unknown := point{commit: entry.Commit, isUnknown: true}
+	unknown := versionAt{commit: entry.Commit, isUnknown: true}
 	if !p.check.cfg.History.HasCommit(entry.Commit) {
 		return unknown, nil
 	}
@@ -86,7 +86,7 @@ func (p *Pass) readEntry(name string, entry Entry) (point, error) {
 	if version == nil || version.identity() != entry.Identity {
 		return unknown, err
 	}
-	return point{Version: *version, commit: entry.Commit}, nil
+	return versionAt{Version: *version, commit: entry.Commit}, nil
 }
 
 // readUnits reads the manifests of a commit. It expands their templates, and does not ask kops whether it knows their fields.

@@ -68,8 +68,8 @@ func (p *Pass) findStart(ctx context.Context) (Record, error) {
 // hadApprovals reports whether an earlier quorate.yaml may have asked for approvals. If none has, a start needs no audit log.
 func (p *Pass) hadApprovals() bool {
 	hasApprovalsAt := func(commit string) bool {
-		book, err := p.readRules(commit)
-		return err != nil || (book != nil && book.parseRules().HasApprovals())
+		found, err := p.readRules(commit)
+		return err != nil || (found != nil && found.parseRules().HasApprovals())
 	}
 
 	// An earlier release has applied the rules of its last head.
@@ -124,17 +124,17 @@ func (p *Pass) findRulesUpTo(commit string, atHead Version) (Entry, error) {
 		return Entry{Commit: p.head, Identity: atHead.Rules}, nil
 	}
 
-	book, err := p.readRules(commit)
-	if err == nil && book == nil {
+	found, err := p.readRules(commit)
+	if err == nil && found == nil {
 		var steps []gitrepo.Step
 		if steps, err = history.ListSteps(gitrepo.Line{}, commit); errors.Is(err, gitrepo.ErrTooLarge) {
 			err = nil
 		}
-		for i := len(steps) - 1; i >= 0 && book == nil && err == nil; i-- {
-			book, err = p.readRules(steps[i].Commit)
+		for i := len(steps) - 1; i >= 0 && found == nil && err == nil; i-- {
+			found, err = p.readRules(steps[i].Commit)
 		}
 	}
-	return Entry{Commit: commit, Identity: cmp.Or(book, &Version{}).Rules}, err
+	return Entry{Commit: commit, Identity: cmp.Or(found, &Version{}).Rules}, err
 }
 
 // findEntry returns the entry for a cluster that the service meets for the first time. Another shard may have applied it.
@@ -143,7 +143,7 @@ func (p *Pass) findEntry(ctx context.Context, name string) (Entry, error) {
 	if p.check.cfg.IsCommand {
 		unseen.Commit = ""
 	}
-	if !p.book.hasApprovals() {
+	if !p.judgedRules.hasApprovals() {
 		return unseen, nil
 	}
 

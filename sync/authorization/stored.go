@@ -69,8 +69,8 @@ func (s Stored) withVersion(version Version, commit string) Stored {
 	return s
 }
 
-// readPoint decodes the manifests. If this release does not accept them, the point is unknown.
-func (s Stored) readPoint(name string) point {
+// readVersionAt decodes the manifests. If this release does not accept them, the version is unknown.
+func (s Stored) readVersionAt(name string) versionAt {
 	var files []desired.File
 	for _, manifest := range s.Manifests {
 		files = append(files, desired.File{Name: manifest.Name, Data: []byte(manifest.Text)})
@@ -79,12 +79,12 @@ func (s Stored) readPoint(name string) point {
 	clusters, _ := desired.BuildChecked(s.StateStore, files, nil, nil)
 	i := slices.IndexFunc(clusters, func(cluster desired.Cluster) bool { return cluster.Name == name })
 	if i < 0 {
-		return point{commit: s.Commit, isUnknown: true}
+		return versionAt{commit: s.Commit, isUnknown: true}
 	}
 
 	cluster := clusters[i].WithAtLeast(s.Sizes)
 	cluster.File = s.File
-	return point{Version: Version{Cluster: cluster, Files: files}, commit: s.Commit}
+	return versionAt{Version: Version{Cluster: cluster, Files: files}, commit: s.Commit}
 }
 
 // says reports whether two documents authorize the same.

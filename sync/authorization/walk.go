@@ -18,10 +18,10 @@ import (
 // A result says how far a cluster, or the rules, are authorized.
 type result struct {
 	// reached has the authorized versions, oldest first. It is never empty.
-	reached []point
+	reached []versionAt
 	// settled is the one among them to store, or zero. Free commits before a refused one are not settled: they may be the first of a
 	// rebase, whose pull request the Git host only names at a later poll.
-	settled point
+	settled versionAt
 	// refusal is set unless the last is that of the head.
 	refusal refusal
 	// pulls are the pull requests whose approvals have counted.
@@ -30,16 +30,16 @@ type result struct {
 	waiting []passedMerge
 }
 
-func (r result) newest() point { return r.reached[len(r.reached)-1] }
+func (r result) newest() versionAt { return r.reached[len(r.reached)-1] }
 
 // hasApprovals reports whether any of the rules that a result has reached asks for approvals.
 func (r result) hasApprovals() bool {
-	return slices.ContainsFunc(r.reached, func(at point) bool { return at.parseRules().HasApprovals() })
+	return slices.ContainsFunc(r.reached, func(at versionAt) bool { return at.parseRules().HasApprovals() })
 }
 
 // hasRules reports whether a result has reached any quorate.yaml.
 func (r result) hasRules() bool {
-	return slices.ContainsFunc(r.reached, func(at point) bool { return at.Rules != "" })
+	return slices.ContainsFunc(r.reached, func(at versionAt) bool { return at.Rules != "" })
 }
 
 // A refusal is why a commit is not authorized: it lacks approvals, or err keeps that from being known.
@@ -67,8 +67,8 @@ type passedMerge struct {
 
 // accept returns the result for a head that is authorized.
 func (p *Pass) accept(wanted Version) result {
-	at := point{Version: wanted, commit: p.head}
-	return result{reached: []point{at}, settled: at}
+	at := versionAt{Version: wanted, commit: p.head}
+	return result{reached: []versionAt{at}, settled: at}
 }
 
 // A walk goes through the merges of one cluster, or of the rules.
@@ -77,8 +77,8 @@ type walk struct {
 	key string
 	// paths are those that the version is read from.
 	paths []string
-	// book has the cluster's authorized rules, oldest first. It is empty for the rules themselves.
-	book []point
+	// authorizedRules has those of the cluster, oldest first. It is empty for a walk of the rules themselves.
+	authorizedRules []versionAt
 	// used and usedHeads are the pull requests that have counted before. approved are verdicts of earlier passes.
 	used      []int
 	usedHeads []string
@@ -94,8 +94,8 @@ type walk struct {
 //
 // A merge passes if it needs nothing, or if that very difference had its approvals. Behind one that fails, a version is authorized if
 // its difference from the last authorized one passes, as after a revert or an approved release.
-func (w *walk) run(ctx context.Context, start point, wanted Version) result {
-	w.result = result{reached: []point{start}, settled: start}
+func (w *walk) run(ctx context.Context, start versionAt, wanted Version) result {
+	w.result = result{reached: []versionAt{start}, settled: start}
 	if !start.isUnknown && len(ListEdits(start.Version, wanted)) == 0 && !w.hasCommitsFor(w.paths, start.commit) {
 		return w.accept(wanted)
 	}
@@ -125,7 +125,7 @@ func (w *walk) run(ctx context.Context, start point, wanted Version) result {
 		for _, part := range append(w.waiting, passed) {
 			w.pulls = append(w.pulls, lists.Subtract(part.approved, w.pulls)...)
 		}
-		w.reached = append(w.reached, point{Version: m.after, commit: m.commit, isMerged: len(m.sides) > 0})
+		w.reached = append(w.reached, versionAt{Version: m.after, commit: m.commit, isMerged: len(m.sides) > 0})
 		if len(w.pulls) > counted || w.key == RulesKey {
 			w.settled = w.newest()
 		}
@@ -137,7 +137,7 @@ func (w *walk) run(ctx context.Context, start point, wanted Version) result {
 		return w.result
 	}
 	w.reached[len(w.reached)-1].Version = wanted // it may differ in comments
-	w.settled = point{Version: wanted, commit: w.head}
+	w.settled = versionAt{Version: wanted, commit: w.head}
 	return w.result
 }
 
@@ -174,9 +174,9 @@ func overlaps(edit manifest.Edit, others []manifest.Edit) bool {
 }
 
 // areFree reports whether none of the commits needs an approval by itself.
-func (w *walk) areFree(ctx context.Context, start point) bool {
+func (w *walk) areFree(ctx context.Context, start versionAt) bool {
 	return !start.isUnknown && lists.Every(w.merges, func(m merge) bool {
-		needs, mayNeed, err := w.listNeeds(ctx, point{Version: m.before}, m)
+		needs, mayNeed, err := w.listNeeds(ctx, versionAt{Version: m.before}, m)
 		return err == nil && len(needs)+len(mayNeed) == 0
 	})
 }
@@ -242,7 +242,7 @@ func (w *walk) listUsed() []int {
 // A merge commit without a pull request may bring some. Say that Ann runs git pull in a stale clone, and pushes. The merges that
 // her colleagues have made meanwhile are then in her second parent.
 func (w *walk) judgeAlone(ctx context.Context, m merge, later []merge, used []int) (passedMerge, refusal) {
-	before := point{Version: m.before}
+	before := versionAt{Version: m.before}
 	passed, why := w.judge(ctx, before, m, later, used, nil)
 	if !why.isSet() || m.pull != 0 {
 		return passed, why
@@ -277,7 +277,7 @@ func (w *walk) judgeAlone(ctx context.Context, m merge, later []merge, used []in
 }
 
 // judge decides on the difference between a version and the result of a merge. parts are merges in between that have passed.
-func (w *walk) judge(ctx context.Context, from point, m merge, later []merge, used []int, parts []passedMerge) (passedMerge, refusal) {
+func (w *walk) judge(ctx context.Context, from versionAt, m merge, later []merge, used []int, parts []passedMerge) (passedMerge, refusal) {
 	needs, mayNeed, err := w.listNeeds(ctx, from, m)
 	if errors.Is(err, ErrUnrenderable) {
 		return passedMerge{}, refusal{commit: m.commit, missing: err.Error()}
@@ -320,17 +320,17 @@ func (w *walk) judge(ctx context.Context, from point, m merge, later []merge, us
 }
 
 // listNeeds returns [Query.Needs] and [Query.MayNeed].
-func (w *walk) listNeeds(ctx context.Context, from point, m merge) (needs, mayNeed rules.Needs, _ error) {
+func (w *walk) listNeeds(ctx context.Context, from versionAt, m merge) (needs, mayNeed rules.Needs, _ error) {
 	// Rules that are not authorized themselves would let their own successor pass.
 	if w.key == RulesKey {
 		return listRulesNeeds(w.newest().parseRules(), from.Version, m.after), nil, nil
 	}
 
-	book, err := w.findRulesFor(ctx, m)
+	inForce, err := w.findRulesFor(ctx, m)
 	if err != nil {
 		return nil, nil, err
 	}
-	return listClusterNeeds(book, from, m.after, func() (Assessment, error) { return w.assess(ctx, from.Version, m.after) })
+	return listClusterNeeds(inForce, from, m.after, func() (Assessment, error) { return w.assess(ctx, from.Version, m.after) })
 }
 
 // assess runs kops once for each pair of versions.

@@ -41,7 +41,7 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if why := p.book.InvalidReason(); why.IsSet() {
+	if why := p.rulebook.InvalidReason(); why.IsSet() {
 		p.blocked[request.Cluster] = true
 		return rules.Verdict{Answer: rules.Refuse, Reason: why}
 	}
@@ -89,12 +89,12 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		DeletesCluster: request.DeletesCluster,
 	}
 
-	verdict := p.book.Rules.Decide(question)
+	verdict := p.rulebook.Rules.Decide(question)
 	if verdict.Answer == rules.Wait {
-		verdict.Outlook = p.book.Rules.Forecast(question)
+		verdict.Outlook = p.rulebook.Rules.Forecast(question)
 	}
 	if !request.DryRun {
-		verdict = p.looks.check(p.book.Rules, question, verdict)
+		verdict = p.looks.check(p.rulebook.Rules, question, verdict)
 	}
 	if verdict.Answer != rules.Proceed {
 		p.blocked[cluster.Name] = true

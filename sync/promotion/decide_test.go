@@ -35,7 +35,7 @@ type company struct {
 
 func (c *company) publishHead() {
 	checks := rules.HealthChecks{Checks: []rules.Check{{Name: "errors"}}}
-	book := Rulebook{Rules: rules.Rules{
+	rulebook := Rulebook{Rules: rules.Rules{
 		Environments: []rules.Environment{
 			{Name: staging, Paths: []string{staging}},
 			{Name: prod, Paths: []string{prod, peer}, After: []string{staging}, Soak: time.Hour, MaxConcurrent: 1, Health: checks},
@@ -51,7 +51,7 @@ func (c *company) publishHead() {
 			Sizes: map[string]desired.Size{"nodes": {Min: 3 + c.sizes[name], Max: 9}},
 		})
 	}
-	c.SetHead(gitrepo.Commit{}, book, clusters)
+	c.SetHead(gitrepo.Commit{}, rulebook, clusters)
 }
 
 // ask also reconciles the clusters whose health the answer needs.

@@ -10,7 +10,7 @@
 //
 // [Promotion.Earlier] tells a plan which AMIs the earlier environments have run (images.go).
 //
-// Only the rules at the head apply. Approvals are not checked here: what is merged is authorised, and sync/review reports them
+// Only the rules at the head apply. Approvals are not checked here: what is merged is authorized, and sync/review reports them
 // before the merge.
 //
 // An admission ends with another change for its cluster, and does not count if an earlier environment has failed since. A slot

@@ -14,7 +14,7 @@ func (p *Promotion) Earlier(cluster desired.Cluster, proposed []desired.Cluster)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	environment := p.book.Rules.EnvironmentFor(cluster.File)
+	environment := p.rulebook.Rules.EnvironmentFor(cluster.File)
 	if len(environment.After) == 0 {
 		return rules.Earlier{}
 	}
@@ -31,7 +31,7 @@ func (p *Promotion) Earlier(cluster desired.Cluster, proposed []desired.Cluster)
 	}
 
 	return rules.Earlier{
-		Rules:       p.book.Rules,
+		Rules:       p.rulebook.Rules,
 		Environment: environment,
 		Clusters:    others,
 		Now:         time.Now().UTC().Round(0),

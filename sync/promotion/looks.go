@@ -32,7 +32,7 @@ func newLooks() looks {
 }
 
 // check returns the verdict of the rules, or a wait if it would let a change begin on an old look at another cluster.
-func (l looks) check(book rules.Rules, request rules.Request, verdict rules.Verdict) rules.Verdict {
+func (l looks) check(rulebook rules.Rules, request rules.Request, verdict rules.Verdict) rules.Verdict {
 	name := request.Cluster
 	if verdict.Answer != rules.Proceed || request.Begun || request.Overridden {
 		delete(l.askedAt, name)
@@ -44,9 +44,9 @@ func (l looks) check(book rules.Rules, request rules.Request, verdict rules.Verd
 	}
 
 	var outdated []string
-	own := book.EnvironmentFor(request.Path)
+	own := rulebook.EnvironmentFor(request.Path)
 	for _, other := range request.Others {
-		environment := book.EnvironmentFor(other.Path).Name
+		environment := rulebook.EnvironmentFor(other.Path).Name
 		seenAt := l.seenAt[other.Cluster]
 
 		isOld := l.askedAt[name].Sub(seenAt) > maxLookAge

@@ -152,7 +152,7 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	}
 
 	// Launches take more room than all else, and a cluster outside the environments comes before no other.
-	if p.book.Rules.EnvironmentFor(cluster.Path).Name == "" {
+	if p.rulebook.Rules.EnvironmentFor(cluster.Path).Name == "" {
 		outcome.Launches = nil
 	}
 
@@ -171,8 +171,8 @@ func (p *Promotion) Record(outcome Outcome) []string {
 
 	// Without the lease, a reconcile sees the health but not the checks. Only a later environment waits for those, because a command
 	// may hold the lease for hours.
-	own := p.book.Rules.EnvironmentFor(cluster.Path)
-	isEarlier := slices.ContainsFunc(p.book.Rules.Environments, func(e rules.Environment) bool { return slices.Contains(e.After, own.Name) })
+	own := p.rulebook.Rules.EnvironmentFor(cluster.Path)
+	isEarlier := slices.ContainsFunc(p.rulebook.Rules.Environments, func(e rules.Environment) bool { return slices.Contains(e.After, own.Name) })
 	lacksChecks := outcome.Locked && isEarlier && len(own.Health.Checks) > 0
 	wasAwaited := !lacksChecks && p.looks.record(outcome, now)
 	if isRecorded && updated.isEquivalentForOthers(before) && !wasAwaited {

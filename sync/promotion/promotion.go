@@ -26,7 +26,7 @@ type Promotion struct {
 
 	mu       sync.Mutex
 	head     gitrepo.Commit
-	book     Rulebook
+	rulebook Rulebook
 	clusters []Cluster           // the clusters at the head, sorted by name
 	blocked  map[string]bool     // the clusters that the rules currently block
 	progress map[string]progress // by cluster; [Config.State] holds it
@@ -62,7 +62,7 @@ func New(cfg Config) *Promotion {
 func (p *Promotion) CurrentRulebook() Rulebook {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.book
+	return p.rulebook
 }
 
 // EnvironmentOf returns the name of a cluster's environment at the head, or "" if it is in none. isKnown is false unless the rules
@@ -72,10 +72,10 @@ func (p *Promotion) EnvironmentOf(name string) (environment string, isKnown bool
 	defer p.mu.Unlock()
 
 	cluster, found := p.findCluster(name)
-	if !found || len(p.book.Problems) > 0 {
+	if !found || len(p.rulebook.Problems) > 0 {
 		return "", false
 	}
-	return p.book.Rules.EnvironmentFor(cluster.Path).Name, true
+	return p.rulebook.Rules.EnvironmentFor(cluster.Path).Name, true
 }
 
 // ListEnvironments returns the names of the environments at the head. isKnown is false without a head, or if its rules are invalid.
@@ -83,20 +83,20 @@ func (p *Promotion) ListEnvironments() (names []string, isKnown bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if p.head.Hash == "" || len(p.book.Problems) > 0 {
+	if p.head.Hash == "" || len(p.rulebook.Problems) > 0 {
 		return nil, false
 	}
-	return p.book.listEnvironments(), true
+	return p.rulebook.listEnvironments(), true
 }
 
 // SetHead makes the rules and clusters of a commit the current ones. It returns the clusters that were blocked, which the caller
 // must reconcile again.
-func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Cluster) []string {
+func (p *Promotion) SetHead(commit gitrepo.Commit, rulebook Rulebook, clusters []Cluster) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	p.head = commit
-	p.book = book
+	p.rulebook = rulebook
 	p.clusters = clusters
 	slices.SortFunc(p.clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
 

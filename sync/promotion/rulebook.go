@@ -41,9 +41,9 @@ func ReadRulebook(history History, commit string) (Rulebook, error) {
 		return Rulebook{}, fmt.Errorf("read %s: %w", rules.File, err)
 	}
 
-	book := Rulebook{Text: string(data)}
-	book.Rules, book.Problems = rules.Read(data)
-	return book, nil
+	rulebook := Rulebook{Text: string(data)}
+	rulebook.Rules, rulebook.Problems = rules.Read(data)
+	return rulebook, nil
 }
 
 // InvalidReason returns the reason why the rules are invalid, or the zero condition if they are valid.

@@ -94,15 +94,15 @@ func (r *Reporter) ReportHeldRules(ctx context.Context, commit string, why condi
 
 // ReportRules posts a status if the rules of a commit are invalid or new. unenforced, if set, is why the Git host may not enforce the
 // approvals that they ask for.
-func (r *Reporter) ReportRules(ctx context.Context, commit string, book promotion.Rulebook, isNew bool, unenforced condition.Condition) {
+func (r *Reporter) ReportRules(ctx context.Context, commit string, rulebook promotion.Rulebook, isNew bool, unenforced condition.Condition) {
 	switch {
-	case len(book.Problems) > 0:
-		r.PostFailure(ctx, commit, rulesContext, commitstatus.Failure, book.InvalidReason())
+	case len(rulebook.Problems) > 0:
+		r.PostFailure(ctx, commit, rulesContext, commitstatus.Failure, rulebook.InvalidReason())
 	case unenforced.IsSet():
 		r.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
 		r.PostState(ctx, commit, rulesContext, commitstatus.Success, commitstatus.Describe(unenforced.Prefix("warning: ")))
 	case isNew:
-		r.PostState(ctx, commit, rulesContext, commitstatus.Success, book.Summary())
+		r.PostState(ctx, commit, rulesContext, commitstatus.Success, rulebook.Summary())
 	}
 }
 
