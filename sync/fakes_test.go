@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/http/httptest"
@@ -24,7 +25,8 @@ import (
 
 // fakes replace what a term reaches outside the process: Git, the Git host, the audit log and the clusters.
 type fakes struct {
-	session    *state.Session
+	session *state.Session
+	// repository is nil for the real mirror.
 	repository manifests.Repository
 	poster     commitstatus.Poster
 	posted     reporting.Posted
@@ -44,7 +46,7 @@ func openFakeTerm(t testing.TB, cfg Config, outside fakes) *term {
 	t.Setenv("AWS_CA_BUNDLE", "")
 
 	cfg.PlanOnly = true
-	cfg.Repository.Git.URL = "/srv/git/clusters"
+	cfg.Repository.Git.URL = cmp.Or(cfg.Repository.Git.URL, "/srv/git/clusters")
 	cfg.Access.Environment = access.Environment{
 		HTTP:       &http.Client{Transport: emptyBuckets{}},
 		Kops:       struct{ access.Kops }{},
@@ -52,6 +54,9 @@ func openFakeTerm(t testing.TB, cfg Config, outside fakes) *term {
 	}
 	s := newService(t, cfg)
 	opened := must(s.openTerm(t.Context(), outside.session))
+	if outside.repository == nil {
+		outside.repository = opened.git
+	}
 
 	reader := &manifests.Reader{Repository: outside.repository, Path: cfg.Repository.Path, Owner: opened.fleet.Owner, Parallel: runtime.GOMAXPROCS(0)}
 	opened.branch = branch.New(branch.Config{

@@ -36,7 +36,7 @@ func (s gitSource) Earlier(c desired.Cluster) rules.Earlier { return s.term.prom
 
 // ConfirmCommit asks the Git remote whether the commit is still the head. If it is not, the repository is polled at once.
 func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
-	head, err := s.term.git.Peek(ctx)
+	head, err := s.term.branch.AskForHead(ctx)
 	if err != nil {
 		return &condition.WaitError{
 			Reason: condition.Of(condition.CommitUnconfirmed, "commit", printable.ShortHash(commit), "why", err),

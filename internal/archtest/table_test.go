@@ -893,7 +893,7 @@ var libraryRules = []struct {
 		[]string{
 			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "test/fleet",
 			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/watchers",
-			"sync", "sync/reporting", "sync/review", "sync/schedule",
+			"sync", "sync/report", "sync/reporting", "sync/review", "sync/schedule",
 		},
 		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi and the packages in sync but access use only a cache, a loop or the work queue",
 	},

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
@@ -52,8 +53,12 @@ type Branch struct {
 	head           Head
 	committedRules promotion.Rulebook
 
-	// descendants has, for the commits that [Branch.IsInHistory] has found, the last head that had them.
-	descendants sync.Map
+	// descendants has, for the commits that [Branch.IsInHistory] has found, the last head that had them. notInHistory has, for those
+	// that it has not found, the head that lacked them.
+	descendants, notInHistory sync.Map
+	// lastFetchTook is the duration of the last successful [Branch.Fetch]. gaveUpAt is when [Branch.AskForHead] last gave up.
+	lastFetchTook atomic.Int64
+	gaveUpAt      atomic.Pointer[time.Time]
 	// root is the last result of [Branch.FindRoot].
 	root atomic.Pointer[string]
 

@@ -3,6 +3,7 @@ package branch
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/internal/condition"
@@ -35,10 +36,12 @@ type refusal struct{ commit, cause string }
 //
 // The commit is saved as accepted only by [Branch.Accept]. Report the result first, so that a crash in between loses no report.
 func (b *Branch) Fetch(ctx context.Context) (Fetched, error) {
+	began := time.Now()
 	commit, err := b.cfg.Repository.Head(ctx)
 	if err != nil {
 		return Fetched{}, err
 	}
+	b.lastFetchTook.Store(int64(time.Since(began)))
 
 	fetched := Fetched{Commit: commit, areApprovalsDue: b.approvals != nil && b.approvals.IsDue(ctx)}
 	if commit.Hash == b.head.Commit.Hash {

@@ -108,6 +108,7 @@ func (b *Branch) Accept(ctx context.Context, fetched Fetched, applied map[string
 		update.Before.Units, _ = b.cfg.Manifests.At(commit.Previous, head.Rules.Rules.StateStore)
 	}
 
+	b.extendHistory(b.head.Commit.Hash, commit.Hash)
 	b.head, b.committedRules = head, update.Rules
 	update.Head, update.HasRules, update.IsNew = head, true, true
 	return update

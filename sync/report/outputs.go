@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/utils/lru"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
@@ -100,6 +102,8 @@ type Outputs struct {
 	cfg       Config
 	outbox    *outbox.Outbox
 	corrector *reporting.Corrector
+	// describedCommits has the results of [Outputs.describeCommit].
+	describedCommits *lru.Cache
 	// background runs the work that outlives the poll or the reconcile that starts it. termContext ends that work.
 	background  sync.WaitGroup
 	termContext context.Context
@@ -110,7 +114,7 @@ const defaultRetryInterval = 30 * time.Second
 
 // Open opens the outputs for a term that lasts until ctx ends. It makes no request.
 func Open(ctx context.Context, cfg Config) *Outputs {
-	o := &Outputs{cfg: cfg, outbox: outbox.New(), termContext: ctx}
+	o := &Outputs{cfg: cfg, outbox: outbox.New(), describedCommits: lru.New(maxDescribedCommits), termContext: ctx}
 	self := access.Identity("quorate run")
 	retry := cfg.Poll
 	if retry <= 0 {
@@ -306,11 +310,23 @@ func (o *Outputs) SetReviewHealth(ctx context.Context, problem condition.Conditi
 	o.Publisher.SetReviewHealth(ctx, problem)
 }
 
-// describeCommit returns the author and subject of a commit for the UI. They are empty if they cannot be read.
+// maxDescribedCommits allows for the last change of each of 1,000 clusters, and the head.
+const maxDescribedCommits = 1024
+
+// describeCommit returns the author and subject of a commit for the UI. They are empty if they cannot be read. They are cached,
+// because the mirror does not answer while a poll waits for the Git host.
 func (o *Outputs) describeCommit(commit string) web.Commit {
 	if commit == "" {
-		return web.Commit{} // return early, to avoid waiting for a mirror that is being fetched
+		return web.Commit{}
 	}
-	author, subject, _ := o.cfg.Git.AuthorAndSubject(commit)
-	return web.Commit{Hash: commit, Subject: subject, Author: author}
+	if cached, found := o.describedCommits.Get(commit); found {
+		return cached.(web.Commit)
+	}
+
+	author, subject, err := o.cfg.Git.AuthorAndSubject(commit)
+	described := web.Commit{Hash: commit, Subject: subject, Author: author}
+	if err == nil {
+		o.describedCommits.Add(commit, described)
+	}
+	return described
 }
