@@ -89,10 +89,13 @@ var (
 	randomID = regexp.MustCompile(`[A-Z2-7]{26}`)
 	// volatileField matches the fields of a record that depend on those IDs, on the service's random key or on the process.
 	volatileField = regexp.MustCompile(`"(previous|sha256|signer|signature|takesOverFrom|holder)":"[^"]*"`)
+	// recordedRequest matches the ID of an AWS request. Concurrent steps get theirs in any order.
+	recordedRequest = regexp.MustCompile(`"id":"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"`)
 )
 
 // hideRandomValues numbers the random IDs in the order of their appearance, so that a trace still shows which belong together.
 func hideRandomValues(text string) string {
+	text = recordedRequest.ReplaceAllString(text, `"id":"…"`)
 	numbers := map[string]int{}
 	return randomID.ReplaceAllStringFunc(volatileField.ReplaceAllString(text, `"$1":"…"`), func(id string) string {
 		if numbers[id] == 0 {
