@@ -94,15 +94,15 @@ func (r *Reporter) ReportHeldRules(ctx context.Context, commit string, why condi
 
 // ReportRules posts a status if the rules of a commit are invalid or new. unenforced, if set, is why the Git host may not enforce the
 // approvals that they ask for.
-func (r *Reporter) ReportRules(ctx context.Context, commit string, book promotion.Rulebook, isNew bool, unenforced condition.Condition) {
+func (r *Reporter) ReportRules(ctx context.Context, commit string, rulebook promotion.Rulebook, isNew bool, unenforced condition.Condition) {
 	switch {
-	case len(book.Problems) > 0:
-		r.PostFailure(ctx, commit, rulesContext, commitstatus.Failure, book.InvalidReason())
+	case len(rulebook.Problems) > 0:
+		r.PostFailure(ctx, commit, rulesContext, commitstatus.Failure, rulebook.InvalidReason())
 	case unenforced.IsSet():
 		r.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
 		r.PostState(ctx, commit, rulesContext, commitstatus.Success, commitstatus.Describe(unenforced.Prefix("warning: ")))
 	case isNew:
-		r.PostState(ctx, commit, rulesContext, commitstatus.Success, book.Summary())
+		r.PostState(ctx, commit, rulesContext, commitstatus.Success, rulebook.Summary())
 	}
 }
 
@@ -123,7 +123,7 @@ func (r *Reporter) StartRemovalReport(ctx context.Context, commit string, cluste
 	defer r.mu.Unlock()
 	r.removing[cluster.Name] = true
 
-	r.cfg.Tasks.Go(func() {
+	r.removalReports.Go(func() {
 		ctx, report := watchdog.Begin(ctx, "removed clusters")
 		defer report.End()
 
@@ -135,6 +135,9 @@ func (r *Reporter) StartRemovalReport(ctx context.Context, commit string, cluste
 		r.PostRollUp(ctx)
 	})
 }
+
+// Wait returns once the reports of [Reporter.StartRemovalReport] have ended.
+func (r *Reporter) Wait() { r.removalReports.Wait() }
 
 // reportRemovedManifest posts the status of a cluster whose manifests were removed from the branch. It is a success only if the
 // cluster had been deleted before.
@@ -158,7 +161,7 @@ func (r *Reporter) reportRemovedManifest(ctx context.Context, commit string, clu
 
 // checkDeletion asks AWS whether the deletion of a cluster has finished, and returns the status to post.
 func (r *Reporter) checkDeletion(ctx context.Context, cluster desired.Cluster) applyStatus {
-	planned, err := r.cfg.Planner.Plan(ctx, cluster)
+	planned, err := r.cfg.Plan(ctx, cluster)
 	if err != nil {
 		why := apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: ")
 		return newApplyStatus(commitstatus.Error, why)

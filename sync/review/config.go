@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -43,17 +42,6 @@ type Planner interface {
 	CheckManaged(ctx context.Context, c desired.Cluster, described bool) error
 	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
 	Kops(ctx context.Context) manifests.Kops
-}
-
-// BranchState is what the service knows of the branch that it applies.
-type BranchState interface {
-	// Baseline returns what pull requests are compared with where the branch has something that is not authorised.
-	Baseline() authorization.Baseline
-	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
-	// cluster, only those are invalid.
-	Owner(cluster string) string
-	// ListClusters returns what the rules know of each cluster on the branch.
-	ListClusters() []rules.ClusterState
 }
 
 // Statuses delivers commit statuses.
@@ -89,9 +77,12 @@ type Config struct {
 	// Branch is the branch that the service applies. Pull requests into other branches are ignored.
 	Branch string
 
-	Planner     Planner
-	BranchState BranchState
-	Publisher   Publisher
+	Planner   Planner
+	Publisher Publisher
+	// Owner is that of [manifests.Reader].
+	Owner func(cluster string) string
+	// ListClusters returns what the rules know of each cluster on the branch.
+	ListClusters func() []rules.ClusterState
 	// FindPipeline is nil unless the host is GitLab.
 	FindPipeline host.PipelineFinder
 	// Shown records what reviewers could see when they approved.
