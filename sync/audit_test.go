@@ -11,13 +11,13 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/report"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/notify"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/notify"
 )
 
 // fakeAuditor is an in-memory audit.Recorder.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/web"
 	"github.com/quorate/quorate/sync/watchers"
 )
 

@@ -14,14 +14,14 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/report/notify"
+	"github.com/quorate/quorate/sync/report/web"
 )
 
 // defaultParallel is the default of [Config.Parallel].

@@ -11,10 +11,10 @@ import (
 
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/branch"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/rules"
 )

@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/audit/recording"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/report/audit/recording"
 )
 
 func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {

@@ -12,13 +12,13 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/branch"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/reporting"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/commits"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
@@ -29,7 +29,7 @@ type fakes struct {
 	// repository is nil for the real mirror.
 	repository manifests.Repository
 	poster     commitstatus.Poster
-	posted     reporting.Posted
+	posted     commits.Posted
 	// auditor may be nil.
 	auditor audit.Recorder
 	run     func(context.Context, reconcile.Request) reconcile.Result
@@ -67,7 +67,7 @@ func openFakeTerm(t testing.TB, cfg Config, outside fakes) *term {
 		LastHead:        must(outside.session.Open("head.json")),
 		Log:             s.log,
 	})
-	opened.out.Commits = reporting.New(reporting.Config{
+	opened.out.Commits = commits.New(commits.Config{
 		Poster:    outside.poster,
 		Posted:    outside.posted,
 		Shard:     cfg.Shard,

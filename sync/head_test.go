@@ -10,7 +10,7 @@ import (
 	"github.com/hiddeco/sshsig"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/state/leader"
 )
 
 // awaitLeadership blocks until this service leads or the leader cannot be determined. It returns nil if ctx ends first.

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state/leader"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // twoCommits is a repository whose branch main is at newer. The tag v1 and the branch reset are at its parent, older.

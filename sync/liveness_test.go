@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/watchdog"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/schedule"
 )
 
 func TestWatchdogNamesOnlyTheLoopThatHangs(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/internal/watchdog"
-	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/report/web"
+	"github.com/quorate/quorate/sync/state/leader"
 	"github.com/quorate/quorate/sync/watchers"
 )
 

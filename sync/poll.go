@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/fleet"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/review"
-	"github.com/quorate/quorate/sync/schedule"
 )
 
 // enforcementTimeout bounds the question to the Git host whether it enforces approvals.

@@ -11,13 +11,13 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/fleet"
-	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/report"
+	"github.com/quorate/quorate/sync/report/audit/recording"
+	"github.com/quorate/quorate/sync/state/leader"
+	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/report/audit"
 )
 
 func TestOnlyTheHeadOfAReachableRepositoryIsConfirmed(t *testing.T) {

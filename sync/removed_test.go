@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 func (env *testEnv) plan(context.Context, desired.Cluster) (planning.Planned, error) {

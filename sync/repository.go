@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 // configureGitAuth chooses the credential for Git over HTTPS: the operator's token, or else the credential for the Git host's

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 func TestOnlyAPushToTheFollowedRefWakesTheSchedule(t *testing.T) {

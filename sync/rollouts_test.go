@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/rollouts"
+	"github.com/quorate/quorate/sync/git/host"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/rollouts"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 

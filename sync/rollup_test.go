@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"

@@ -14,15 +14,15 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/state/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 

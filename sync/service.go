@@ -17,14 +17,14 @@ import (
 	"github.com/quorate/quorate/internal/sandbox"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/signature"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/branch/signature"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/report/metrics"
+	"github.com/quorate/quorate/sync/report/notify"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/metrics"
-	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/state/leader"
 )
 
 // A Service reconciles clusters: all those of its repository in [Service.Run], or a single one in a [Session].

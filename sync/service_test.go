@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 func newService(t testing.TB, cfg Config) *Service {

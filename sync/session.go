@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // A Session lets an operator plan and reconcile one cluster from the command line, as quorate apply does. It keeps the cluster's

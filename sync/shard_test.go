@@ -8,11 +8,11 @@ import (
 
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 

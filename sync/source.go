@@ -7,11 +7,11 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/authorization"
-	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
 // A gitSource gives one reconcile access to the repository's rules, audit log and rollout records. It keeps the cluster as the

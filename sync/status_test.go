@@ -18,11 +18,11 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/sync/outbox"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/state/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 	"github.com/quorate/quorate/test/framework/testsize"
 )

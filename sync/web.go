@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 // startWebServer starts serving the UI, the health probes and the metrics, if an address is configured. It is called before the

@@ -9,9 +9,9 @@ import (
 	"net/http"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/hosts/webhook"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/git/host"
+	"github.com/quorate/quorate/sync/git/webhook"
+	"github.com/quorate/quorate/sync/report/web"
 )
 
 // newWebhookHandler returns the HTTP handler for the webhooks of a repository's Git host.

@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit/recording"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/report/audit/recording"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // An applier applies manifests for quorate apply and quorate restore, one cluster at a time, and shows the progress.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/audit/recording"
-	"github.com/quorate/quorate/sync/authorization"
-	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/branch/authorization"
+	"github.com/quorate/quorate/sync/report/audit/recording"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/state"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/audit/recording"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/report/audit/recording"
 	"github.com/quorate/quorate/sync/rules"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 )
 
 // backupsOptions holds the flags of quorate backups.

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/view/findings"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/access/findings"
+	"github.com/quorate/quorate/sync/report/web"
 )
 
 func checkCommand() *cobra.Command {

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/report/audit/recording"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )

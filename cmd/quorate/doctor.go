@@ -20,10 +20,10 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/bundle"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/access/bundle"
+	"github.com/quorate/quorate/sync/access/findings"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/view/findings"
 )
 
 func doctorCommand() *cobra.Command {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/report/audit/recording"
 	"github.com/quorate/quorate/sync/rules"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 // A flagGroup is the heading under which the help lists related flags.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -14,10 +14,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/outbox"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/state/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/sync/view/historytext"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/historytext"
 )
 
 // printEntry prints one line for the entry, and its commits and drift below that. It removes control characters, because any user

@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/audit/recording"
 	"github.com/quorate/quorate/sync/state"
 )
 

@@ -22,9 +22,9 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 const stateStoreHelp = `The state store comes from --state-store, or else from the cluster's manifest in

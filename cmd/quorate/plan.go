@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 func planCommand() *cobra.Command {

@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/clock"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/sync/audit/recording"
-	"github.com/quorate/quorate/sync/authorization"
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/report/audit/recording"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // restoreDeadline is longer than the 20 minutes after which, by default, a restore reports that it is stuck.

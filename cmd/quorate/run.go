@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/git/host"
+	"github.com/quorate/quorate/sync/report/web"
 )
 
 func runCommand() *cobra.Command {

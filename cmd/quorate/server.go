@@ -18,9 +18,9 @@ import (
 
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 // A serviceClient calls the API of a running service, for --server.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 // serveUI serves the real handler with one cluster. Each action is sent to the returned channel.

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/internal/cli"
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/access/findings"
+	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/test/framework/stabletest"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )

@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 func statusCommand() *cobra.Command {

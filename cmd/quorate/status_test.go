@@ -23,8 +23,8 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 // serveClusters serves the API's cluster list, and requires the bearer token "hush". Below /broken, the newest commit has a

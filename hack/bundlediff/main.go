@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/quorate/quorate/sync/bundle"
+	"github.com/quorate/quorate/sync/access/bundle"
 )
 
 func main() {

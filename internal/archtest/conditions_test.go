@@ -107,39 +107,39 @@ func parseConditionOf(n ast.Node) (code string, names []string) {
 
 // mayInspectMessages lists the only files that may compare or search a human-readable message, each with its reason.
 var mayInspectMessages = map[string]string{
-	"actual/discovery/users.go":             "only its description names the load balancer of a network interface",
-	"internal/kubeclient/evict.go":          "only its message tells a denial by an admission webhook from other errors",
-	"actual/discovery/apiendpoint.go":       "only its description says which load balancer a network interface belongs to",
-	"actual/discovery/leftovers.go":         "only its description says which load balancer a network interface belongs to",
-	"actual/discovery/targethealth.go":      "a Classic load balancer reports a draining instance only as text",
-	"apply/resource/errors.go":              "Auto Scaling uses one error code for all refusals",
-	"internal/etcdclient/reach.go":          "proxies report a refused connection as text",
-	"internal/kubeclient/forward.go":        "client-go reports a refused upgrade as text",
-	"internal/kubeclient/readyz.go":         "the API server lists its checks as text",
-	"apply/backstop/replacements.go":        "it asks only whether two instances are replaced for the same reason, whichever that is",
-	"apply/node/cloud.go":                   "Auto Scaling uses one error code for all refusals",
-	"actual/discovery/securitygrouprule.go": "only its description says that a rule is for a Service's load balancer",
-	"actual/discovery/launch.go":            "Auto Scaling says only in its description that an activity is a launch",
-	"cmd/quorate/check.go":                  "it does not print the same line twice",
-	"sync/upkeep/upkeep.go":                 "it does not list the same remedy twice",
-	"sync/view/web/buttons.go":              "it asks only whether a user has repeated a pause, whatever its reason",
-	"internal/awsapi/encryption.go":         "S3 says only in its message that a bucket's policy has denied a write",
-	"internal/awscall/errors.go":            "it classifies AWS's errors",
-	"internal/awscall/explain.go":           "it renders AWS's errors, with the text that was wrapped around them",
-	"apply/preflight/launches.go":           "EC2 names what it refused only in its message",
-	"internal/kopsbin/run.go":               "kops reports a full disk as text",
-	"desired/rendering/proxy.go":            "kops reports a missing checksum as text",
-	"sync/hosts/host/gitlabstatus.go":       "it posts a pending status again only if its text has changed",
-	"sync/authorization/check.go":           "it asks only whether the status of a hold must be posted again",
-	"sync/state/pause.go":                   "it asks only whether the operator has given the same reason as before",
-	"sync/audit/recording/appender.go":      "it does not write \"halted\" twice",
-	"sync/git/gitrepo/errors.go":            "Git servers and SSH report errors as text",
-	"sync/hosts/commitstatus/describe.go":   "it shortens a message without cutting its remedy",
+	"actual/discovery/users.go":               "only its description names the load balancer of a network interface",
+	"internal/kubeclient/evict.go":            "only its message tells a denial by an admission webhook from other errors",
+	"actual/discovery/apiendpoint.go":         "only its description says which load balancer a network interface belongs to",
+	"actual/discovery/leftovers.go":           "only its description says which load balancer a network interface belongs to",
+	"actual/discovery/targethealth.go":        "a Classic load balancer reports a draining instance only as text",
+	"apply/resource/errors.go":                "Auto Scaling uses one error code for all refusals",
+	"internal/etcdclient/reach.go":            "proxies report a refused connection as text",
+	"internal/kubeclient/forward.go":          "client-go reports a refused upgrade as text",
+	"internal/kubeclient/readyz.go":           "the API server lists its checks as text",
+	"apply/backstop/replacements.go":          "it asks only whether two instances are replaced for the same reason, whichever that is",
+	"apply/node/cloud.go":                     "Auto Scaling uses one error code for all refusals",
+	"actual/discovery/securitygrouprule.go":   "only its description says that a rule is for a Service's load balancer",
+	"actual/discovery/launch.go":              "Auto Scaling says only in its description that an activity is a launch",
+	"cmd/quorate/check.go":                    "it does not print the same line twice",
+	"sync/status/upkeep/upkeep.go":            "it does not list the same remedy twice",
+	"sync/report/web/buttons.go":              "it asks only whether a user has repeated a pause, whatever its reason",
+	"internal/awsapi/encryption.go":           "S3 says only in its message that a bucket's policy has denied a write",
+	"internal/awscall/errors.go":              "it classifies AWS's errors",
+	"internal/awscall/explain.go":             "it renders AWS's errors, with the text that was wrapped around them",
+	"apply/preflight/launches.go":             "EC2 names what it refused only in its message",
+	"internal/kopsbin/run.go":                 "kops reports a full disk as text",
+	"desired/rendering/proxy.go":              "kops reports a missing checksum as text",
+	"sync/git/host/gitlabstatus.go":           "it posts a pending status again only if its text has changed",
+	"sync/branch/authorization/check.go":      "it asks only whether the status of a hold must be posted again",
+	"sync/state/pause.go":                     "it asks only whether the operator has given the same reason as before",
+	"sync/report/audit/recording/appender.go": "it does not write \"halted\" twice",
+	"sync/git/gitrepo/errors.go":              "Git servers and SSH report errors as text",
+	"sync/git/commitstatus/describe.go":       "it shortens a message without cutting its remedy",
 }
 
 func TestNoDecisionDependsOnMessageText(t *testing.T) {
 	for dir := range packageImports(t) {
-		if dir == "internal/condition" || dir == "sync/schedule" || isTestCode(dir) {
+		if dir == "internal/condition" || dir == "sync/fleet/schedule" || isTestCode(dir) {
 			continue
 		}
 		for name, file := range parseSources(t, dir) {

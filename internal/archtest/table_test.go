@@ -287,34 +287,34 @@ var importRules = map[string]importRule{
 	},
 	"sync/branch": {
 		[]string{
-			"apply", "desired", "internal/condition", "internal/printable", "sync/access", "sync/authorization", "sync/git/gitrepo",
-			"sync/git/manifests", "sync/git/signature", "sync/promotion", "sync/rules", "sync/state",
+			"apply", "desired", "internal/condition", "internal/printable", "sync/access", "sync/branch/authorization", "sync/git/gitrepo",
+			"sync/git/manifests", "sync/branch/signature", "sync/rules/promotion", "sync/rules", "sync/state",
 		},
 		"it says what may be applied, and neither posts anything nor knows which clusters are managed",
 	},
 	"sync/fleet": {
 		[]string{
-			"actual/health", "apply", "apply/input", "desired", "internal/condition", "sync/authorization", "sync/branch",
-			"sync/git/manifests", "sync/leader", "sync/promotion", "sync/queue", "sync/reconcile", "sync/schedule", "sync/state",
+			"actual/health", "apply", "apply/input", "desired", "internal/condition", "sync/branch/authorization", "sync/branch",
+			"sync/git/manifests", "sync/state/leader", "sync/rules/promotion", "internal/queue", "sync/reconcile", "sync/fleet/schedule", "sync/state",
 			"sync/status",
 		},
 		"it hands out turns and jobs, and neither runs a reconcile nor reports one",
 	},
 	"sync/report": {
 		[]string{
-			"desired", "diff/render", "internal/condition", "internal/printable", "sync/access", "sync/audit", "sync/audit/recording",
-			"sync/backups", "sync/branch", "sync/fleet", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/leader", "sync/outbox", "sync/promotion", "sync/publishing",
-			"sync/reconcile", "sync/reconcile/planning", "sync/reporting", "sync/rollouts", "sync/schedule", "sync/state", "sync/status",
-			"sync/view/metrics", "sync/view/notify", "sync/view/web",
+			"desired", "diff/render", "internal/condition", "internal/printable", "sync/access", "sync/report/audit", "sync/report/audit/recording",
+			"sync/reconcile/backups", "sync/branch", "sync/fleet", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/git/commitstatus", "sync/git/host", "sync/state/leader", "sync/state/outbox", "sync/rules/promotion", "sync/report/publishing",
+			"sync/reconcile", "sync/reconcile/planning", "sync/report/commits", "sync/report/rollouts", "sync/fleet/schedule", "sync/state", "sync/status",
+			"sync/report/metrics", "sync/report/notify", "sync/report/web",
 		},
 		"it sends results to the outputs, and decides nothing about a cluster",
 	},
 	"sync/watchers": {
 		[]string{
 			"desired", "internal/awscall", "internal/clock", "internal/condition", "internal/etcdbackup", "internal/topology",
-			"internal/watchdog", "sync/access", "sync/backups", "sync/fleet", "sync/hosts/commitstatus", "sync/leader", "sync/queue",
-			"sync/reconcile", "sync/reconcile/records", "sync/report", "sync/schedule", "sync/state", "sync/view/metrics", "sync/view/web",
+			"internal/watchdog", "sync/access", "sync/reconcile/backups", "sync/fleet", "sync/git/commitstatus", "sync/state/leader", "internal/queue",
+			"sync/reconcile", "sync/reconcile/records", "sync/report", "sync/fleet/schedule", "sync/state", "sync/report/metrics", "sync/report/web",
 		},
 		"it publishes what it sees and queues clusters, and leaves every change to a reconcile",
 	},
@@ -324,56 +324,56 @@ var importRules = map[string]importRule{
 			"desired/channel", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/awsapi",
 			"internal/awscall", "internal/condition", "internal/durable", "internal/etcdbackup", "internal/etcdclient",
 			"internal/etcdstatus", "internal/format", "internal/keysample", "internal/kopsbin", "internal/kopskeys", "internal/kopskeyset", "internal/kopsstore",
-			"internal/kubeclient", "internal/netutil", "internal/printable", "internal/sandbox", "internal/topology", "sync/backups",
-			"sync/bundle", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift",
-			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules",
-			"sync/state", "sync/status", "sync/view/findings",
-			"sync/upkeep",
+			"internal/kubeclient", "internal/netutil", "internal/printable", "internal/sandbox", "internal/topology", "sync/reconcile/backups",
+			"sync/access/bundle", "sync/state/leader", "internal/queue", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift",
+			"sync/reconcile/identity", "sync/state/lease", "sync/reconcile/planning", "sync/reconcile/records", "sync/rules",
+			"sync/state", "sync/status", "sync/access/findings",
+			"sync/status/upkeep",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
 	},
-	"sync/leader": {
+	"sync/state/leader": {
 		[]string{
 			"apply", "desired", "internal/awscall", "internal/clock", "internal/condition", "internal/durable", "internal/format",
 			"internal/kopsstore", "internal/lists", "internal/netutil", "internal/printable", "internal/topology", "internal/watchdog",
-			"sync/reconcile/lease", "sync/state",
+			"sync/state/lease", "sync/state",
 		},
 		"it elects a leader and takes its leases, without knowing what the leader does with them",
 	},
-	"sync/outbox": {
+	"sync/state/outbox": {
 		[]string{"internal/netutil", "internal/watchdog", "sync/state"},
 		"it saves and retries messages without knowing what they say",
 	},
-	"sync/publishing": {
+	"sync/report/publishing": {
 		[]string{
 			"actual/health", "desired", "internal/awscall", "internal/condition", "internal/format", "internal/printable", "sync/access",
-			"sync/audit", "sync/git/gitrepo", "sync/leader", "sync/reconcile/records", "sync/state",
-			"sync/status", "sync/view/metrics", "sync/view/notify", "sync/view/web",
+			"sync/report/audit", "sync/git/gitrepo", "sync/state/leader", "sync/reconcile/records", "sync/state",
+			"sync/status", "sync/report/metrics", "sync/report/notify", "sync/report/web",
 		},
 		"it hands a status to its outputs, and does not interpret a reconcile itself",
 	},
-	"sync/reporting": {
+	"sync/report/commits": {
 		[]string{
 			"apply", "desired", "internal/condition", "internal/filetree", "internal/printable", "internal/watchdog",
-			"sync/audit", "sync/git/manifests", "sync/hosts/commitstatus", "sync/hosts/host", "sync/leader", "sync/promotion",
-			"sync/reconcile", "sync/reconcile/planning", "sync/status", "sync/view/statustext",
+			"sync/report/audit", "sync/git/manifests", "sync/git/commitstatus", "sync/git/host", "sync/state/leader", "sync/rules/promotion",
+			"sync/reconcile", "sync/reconcile/planning", "sync/status", "sync/status/statustext",
 		},
 		"it turns results into commit statuses, and does not decide when a cluster is reconciled",
 	},
-	"sync/queue": {nil, "it runs jobs without knowing what they do"},
+	"internal/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
 		[]string{
 			"actual", "actual/health", "apply", "apply/action", "apply/availability", "apply/backstop", "apply/creation", "apply/etcd",
 			"actual/watch", "apply/input", "apply/order", "apply/restore", "apply/rollout", "desired", "diff", "diff/render", "diff/revision",
 			"internal/awsapi", "internal/condition", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
-			"internal/printable", "internal/topology", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
-			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
+			"internal/printable", "internal/topology", "sync/git/commitstatus", "sync/rules/promotion", "sync/reconcile/drift",
+			"sync/reconcile/identity", "sync/state/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
 			"sync/reconcile/records", "sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status",
-			"sync/upkeep",
+			"sync/status/upkeep",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
-	"sync/backups": {
+	"sync/reconcile/backups": {
 		[]string{
 			"desired", "internal/awscall", "internal/condition", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
 			"sync/state",
@@ -391,7 +391,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/drift": {
 		[]string{
 			"apply/backstop", "desired", "diff", "internal/condition", "internal/confirm", "internal/durable", "internal/groupstatus",
-			"internal/lists", "internal/printable", "internal/redact", "internal/topology", "sync/hosts/commitstatus", "sync/state",
+			"internal/lists", "internal/printable", "internal/redact", "internal/topology", "sync/git/commitstatus", "sync/state",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",
 	},
@@ -402,7 +402,7 @@ var importRules = map[string]importRule{
 		},
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
-	"sync/reconcile/lease": {
+	"sync/state/lease": {
 		[]string{"internal/clock", "internal/format", "internal/watchdog"},
 		"it decides who may change a cluster, independently of the change and of where the lease is stored",
 	},
@@ -418,9 +418,9 @@ var importRules = map[string]importRule{
 			"diff/manifest", "diff/planner", "diff/prune", "diff/render", "diff/security", "internal/awsapi", "internal/awscall",
 			"internal/condition", "internal/confirm", "internal/durable", "internal/etcdbackup", "internal/groupstatus",
 			"internal/kopsbin", "internal/kopskeyset", "internal/kopsstore", "internal/kube", "internal/kubeclient", "internal/lists", "internal/prices",
-			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
+			"internal/printable", "internal/topology", "internal/zoneloss", "sync/reconcile/backups", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
-			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules", "sync/state", "sync/upkeep",
+			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "sync/rules", "sync/state", "sync/status/upkeep",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
@@ -443,7 +443,7 @@ var importRules = map[string]importRule{
 		[]string{"actual", "desired", "desired/channel", "diff", "internal/condition", "internal/topology", "sync/reconcile/bootfiles"},
 		"it chooses Kubernetes versions from an observation, and does not plan or apply",
 	},
-	"sync/authorization": {
+	"sync/branch/authorization": {
 		[]string{
 			"desired", "diff", "diff/manifest", "internal/condition", "internal/confirm", "internal/filetree", "internal/format",
 			"internal/awscall", "internal/lists", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/gitrepo", "sync/git/manifests", "sync/rules", "sync/state",
@@ -455,8 +455,8 @@ var importRules = map[string]importRule{
 			"apply", "desired", "desired/kopsspec", "desired/layout", "desired/templates", "diff", "diff/manifest", "diff/render",
 			"internal/condition", "internal/confirm", "internal/filetree", "internal/kopsbin", "internal/lists", "internal/printable",
 			"internal/topology", "internal/watchdog", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/rollouts", "sync/rules",
-			"sync/state", "sync/status", "sync/view/statustext", "sync/authorization", "sync/reconcile/bootfiles",
+			"sync/git/commitstatus", "sync/git/host", "sync/reconcile", "sync/reconcile/planning", "sync/report/rollouts", "sync/rules",
+			"sync/state", "sync/status", "sync/status/statustext", "sync/branch/authorization", "sync/reconcile/bootfiles",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
 	},
@@ -467,7 +467,7 @@ var importRules = map[string]importRule{
 		},
 		"it plans with read-only access to AWS, and does not depend on the Git host",
 	},
-	"sync/schedule": {nil, "it decides when a cluster is reconciled, without knowing what a reconcile does"},
+	"sync/fleet/schedule": {nil, "it decides when a cluster is reconciled, without knowing what a reconcile does"},
 	"sync/state": {
 		[]string{"internal/condition", "internal/durable", "internal/format", "internal/kopsstore", "internal/printable", "internal/watchdog"},
 		"it stores documents for many packages, so it must not depend on any of them",
@@ -476,11 +476,11 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/health", "actual/watch", "apply", "apply/action", "apply/etcd", "apply/quorum", "desired", "diff", "diff/render",
 			"internal/condition", "internal/karpenter", "internal/printable", "internal/topology", "internal/zoneloss", "sync/rules",
-			"sync/upkeep",
+			"sync/status/upkeep",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
-	"sync/upkeep": {
+	"sync/status/upkeep": {
 		[]string{"actual/health", "desired", "desired/channel", "internal/condition", "internal/printable", "internal/topology"},
 		pureStageReason,
 	},
@@ -488,7 +488,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"desired", "desired/channel", "desired/layout", "desired/templates", "internal/kopsbin", "internal/lists",
 			"sync/git/manifests",
-			"internal/condition", "sync/upkeep",
+			"internal/condition", "sync/status/upkeep",
 		},
 		"it edits files, and must not be able to reach a cluster",
 	},
@@ -512,20 +512,20 @@ var importRules = map[string]importRule{
 		},
 		"it decodes the manifests of a commit, and does not depend on its callers",
 	},
-	"sync/git/signature": {nil, "it verifies the commits that sync/git/gitrepo has read, and does not access Git itself"},
-	"sync/hosts/commitstatus": {
-		[]string{"internal/condition", "internal/printable", "sync/outbox", "sync/state"},
+	"sync/branch/signature": {nil, "it verifies the commits that sync/git/gitrepo has read, and does not access Git itself"},
+	"sync/git/commitstatus": {
+		[]string{"internal/condition", "internal/printable", "sync/state/outbox", "sync/state"},
 		"it posts the statuses that it is given, and reaches the repository through an interface of its own",
 	},
-	"sync/hosts/host": {
-		[]string{"internal/netutil", "internal/printable", "internal/watchdog", "sync/hosts/commitstatus"},
+	"sync/git/host": {
+		[]string{"internal/netutil", "internal/printable", "internal/watchdog", "sync/git/commitstatus"},
 		"it is a client for Git hosts, and does not depend on the content that it posts",
 	},
-	"sync/hosts/webhook": {
-		[]string{"sync/hosts/host"},
+	"sync/git/webhook": {
+		[]string{"sync/git/host"},
 		"it receives webhooks in the format of each Git host, and does not depend on their consumers",
 	},
-	"sync/promotion": {
+	"sync/rules/promotion": {
 		[]string{"desired", "internal/condition", "sync/git/gitrepo", "sync/rules", "sync/state"},
 		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
@@ -535,63 +535,63 @@ var importRules = map[string]importRule{
 	},
 
 	// Views, which present the status.
-	"sync/audit": {
-		[]string{"internal/condition", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/outbox", "sync/state"},
+	"sync/report/audit": {
+		[]string{"internal/condition", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state/outbox", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
-	"sync/audit/recording": {
+	"sync/report/audit/recording": {
 		[]string{
 			"apply", "apply/input", "desired", "diff", "internal/awsapi", "internal/condition", "internal/printable", "internal/redact",
-			"internal/topology", "internal/watchdog", "sync/audit", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/reconcile", "sync/reconcile/drift", "sync/reconcile/planning", "sync/rollouts", "sync/rules", "sync/schedule",
-			"sync/outbox", "sync/state", "sync/status",
+			"internal/topology", "internal/watchdog", "sync/report/audit", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/reconcile", "sync/reconcile/drift", "sync/reconcile/planning", "sync/report/rollouts", "sync/rules", "sync/fleet/schedule",
+			"sync/state/outbox", "sync/state", "sync/status",
 		},
 		"it converts results into records, so that package audit need not know the reconcile",
 	},
-	"sync/bundle": {
+	"sync/access/bundle": {
 		[]string{
-			"diff", "diff/planner", "internal/condition", "internal/printable", "internal/topology", "sync/status", "sync/view/findings",
+			"diff", "diff/planner", "internal/condition", "internal/printable", "internal/topology", "sync/status", "sync/access/findings",
 		},
 		"it redacts what it is given, and reads nothing itself",
 	},
-	"sync/view/findings": {
+	"sync/access/findings": {
 		[]string{
 			"actual", "actual/health", "desired", "diff", "internal/condition", "internal/etcdstatus", "internal/kube",
-			"internal/printable", "internal/topology", "internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext",
-			"sync/upkeep",
+			"internal/printable", "internal/topology", "internal/zoneloss", "sync/reconcile/backups", "sync/status", "sync/status/statustext",
+			"sync/status/upkeep",
 		},
 		viewReason,
 	},
-	"sync/view/historytext": {
-		[]string{"diff", "internal/condition", "internal/printable", "sync/audit", "sync/git/changelog", "sync/rollouts"},
+	"sync/report/historytext": {
+		[]string{"diff", "internal/condition", "internal/printable", "sync/report/audit", "sync/git/changelog", "sync/report/rollouts"},
 		viewReason,
 	},
-	"sync/view/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status", "sync/upkeep"}, viewReason},
-	"sync/view/notify": {
+	"sync/report/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status", "sync/status/upkeep"}, viewReason},
+	"sync/report/notify": {
 		[]string{
-			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/outbox",
-			"sync/rollouts", "sync/state", "sync/status",
-			"sync/upkeep",
+			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/state/outbox",
+			"sync/report/rollouts", "sync/state", "sync/status",
+			"sync/status/upkeep",
 		},
 		viewReason,
 	},
-	"sync/rollouts": {
+	"sync/report/rollouts": {
 		[]string{
 			"desired", "diff", "diff/render", "internal/condition", "internal/lists", "internal/printable", "internal/topology",
-			"sync/git/changelog", "sync/hosts/host", "sync/state", "sync/status",
+			"sync/git/changelog", "sync/git/host", "sync/state", "sync/status",
 		},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},
-	"sync/view/statustext": {
-		[]string{"actual/health", "internal/condition", "internal/printable", "sync/hosts/commitstatus", "sync/status", "sync/upkeep"},
+	"sync/status/statustext": {
+		[]string{"actual/health", "internal/condition", "internal/printable", "sync/git/commitstatus", "sync/status", "sync/status/upkeep"},
 		viewReason,
 	},
-	"sync/view/web": {
+	"sync/report/web": {
 		[]string{
 			"actual/health", "diff/render", "internal/condition", "internal/durable", "internal/netutil", "internal/printable",
-			"internal/watchdog", "internal/zoneloss", "sync/audit", "sync/backups", "sync/git/manifests", "sync/hosts/commitstatus",
-			"sync/git/changelog", "sync/rollouts", "sync/rules", "sync/state", "sync/status", "sync/view/historytext",
-			"sync/upkeep",
+			"internal/watchdog", "internal/zoneloss", "sync/report/audit", "sync/reconcile/backups", "sync/git/manifests", "sync/git/commitstatus",
+			"sync/git/changelog", "sync/report/rollouts", "sync/rules", "sync/state", "sync/status", "sync/report/historytext",
+			"sync/status/upkeep",
 		},
 		"it shows statuses and the plans of pull requests, and page views must never cause AWS calls",
 	},
@@ -695,15 +695,15 @@ var importRules = map[string]importRule{
 		[]string{"internal/instancetype", "internal/prices", "sim/simnet"},
 		"the simulator must not copy the product's assumptions about AWS; it shares only AWS's own data on instance types and prices",
 	},
-	"test/framework/audittest":   {[]string{"sync/audit", "sync/outbox", "test/framework/statetest"}, "it only writes audit logs"},
+	"test/framework/audittest":   {[]string{"sync/report/audit", "sync/state/outbox", "test/framework/statetest"}, "it only writes audit logs"},
 	"test/framework/browsertest": {nil, "it runs a third-party browser, independently of the product"},
 	"test/chaos": {
 		[]string{
 			"actual", "apply", "apply/quorum", "desired", "desired/rendering", "internal/awsapi", "internal/condition",
 			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kopsbin", "internal/kubeclient",
 			"internal/topology", "sim/awssim", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "sync", "sync/access",
-			"sync/git/gitrepo", "sync/hosts/host", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/planning",
-			"sync/schedule", "test/chaos/observer",
+			"sync/git/gitrepo", "sync/git/host", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/planning",
+			"sync/fleet/schedule", "test/chaos/observer",
 		},
 		"it assembles the service as the command line does, and injects faults around it",
 	},
@@ -726,8 +726,8 @@ var importRules = map[string]importRule{
 	"sim/demo": {
 		[]string{
 			"apply", "desired", "diff", "diff/render", "internal/awsapi", "internal/permissions", "internal/printable",
-			"internal/topology", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/hosts/commitstatus",
-			"sync/reconcile", "sync/reconcile/planning", "sync/schedule",
+			"internal/topology", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/git/commitstatus",
+			"sync/reconcile", "sync/reconcile/planning", "sync/fleet/schedule",
 		},
 		"it drives the product from end to end, and the product does not depend on it",
 	},
@@ -740,7 +740,7 @@ var importRules = map[string]importRule{
 	"test/fleet": {
 		[]string{
 			"desired", "desired/rendering", "internal/topology", "sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kubesim", "sync",
-			"sync/hosts/commitstatus", "sync/reconcile", "sync/schedule", "test/framework/kopstest",
+			"sync/git/commitstatus", "sync/reconcile", "sync/fleet/schedule", "test/framework/kopstest",
 			"test/framework/rendertest", "test/framework/rig", "test/framework/testprocess",
 		},
 		"it generates many clusters, and runs the real service on them",
@@ -818,7 +818,7 @@ var importRules = map[string]importRule{
 		[]string{"actual/discovery", "internal/awsapi", "internal/awscall", "internal/instancetype"},
 		"it only queries AWS and writes the bundled table of instance types",
 	},
-	"hack/bundlediff":      {[]string{"sync/bundle"}, "it works offline"},
+	"hack/bundlediff":      {[]string{"sync/access/bundle"}, "it works offline"},
 	"hack/prices":          {[]string{"internal/prices"}, "it only reads the AWS price list and writes the bundled price table"},
 	"hack/release/systemd": {nil, testsOnlyReason},
 	"hack/testreport":      {nil, "it only parses the output of go test"},
@@ -835,7 +835,7 @@ var mayImportParent = map[string]string{
 	"diff/prune":       "it builds the plans that package diff defines, and diff does not import it",
 	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
 
-	"sync/audit/recording": "it writes the records that package audit defines, and audit does not import it",
+	"sync/report/audit/recording": "it writes the records that package audit defines, and audit does not import it",
 }
 
 // libraryRules restrict which packages may import a third-party library.
@@ -860,27 +860,27 @@ var libraryRules = []struct {
 	},
 	{
 		"github.com/google/go-github/",
-		[]string{"sync/hosts/host"},
-		"the types of a Git host's SDK stay in sync/hosts/host; other packages use its pull requests, comments and roles",
+		[]string{"sync/git/host"},
+		"the types of a Git host's SDK stay in sync/git/host; other packages use its pull requests, comments and roles",
 	},
 	{
 		"gitlab.com/gitlab-org/api/client-go/",
-		[]string{"sync/hosts/host"},
-		"the types of a Git host's SDK stay in sync/hosts/host; other packages use its pull requests, comments and roles",
+		[]string{"sync/git/host"},
+		"the types of a Git host's SDK stay in sync/git/host; other packages use its pull requests, comments and roles",
 	},
 	{
 		"code.gitea.io/sdk/",
-		[]string{"sync/hosts/host"},
-		"the types of a Git host's SDK stay in sync/hosts/host; other packages use its pull requests, comments and roles",
+		[]string{"sync/git/host"},
+		"the types of a Git host's SDK stay in sync/git/host; other packages use its pull requests, comments and roles",
 	},
 	{
 		"github.com/prometheus/",
-		[]string{"internal/kubeclient", "sync/access", "sync/view/metrics"},
+		[]string{"internal/kubeclient", "sync/access", "sync/report/metrics"},
 		"metrics are defined in one place, where their labels are bounded; sync/access only sends health check queries, and internal/kubeclient only reads an API server's metrics",
 	},
 	{
 		"github.com/coreos/go-oidc/",
-		[]string{"sync/view/web"},
+		[]string{"sync/report/web"},
 		"only the web UI authenticates users",
 	},
 	{
@@ -897,9 +897,9 @@ var libraryRules = []struct {
 		"k8s.io/",
 		[]string{
 			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "test/fleet",
-			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync", "sync/access", "sync/backups",
-			"sync/git/changelog", "sync/git/gitrepo", "sync/hosts/host", "sync/outbox", "sync/queue", "sync/report", "sync/reporting",
-			"sync/review", "sync/schedule", "sync/watchers",
+			"sim/kopsnode", "sim/kubesim", "test/framework/kubetest", "sim/standalone", "sync", "sync/access", "sync/reconcile/backups",
+			"sync/git/changelog", "sync/git/gitrepo", "sync/git/host", "sync/state/outbox", "internal/queue", "sync/report", "sync/report/commits",
+			"sync/review", "sync/fleet/schedule", "sync/watchers",
 		},
 		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi and the packages in sync but access use only a cache, a loop or the work queue",
 	},

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/test/framework/formattest"
 )
 

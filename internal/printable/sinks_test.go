@@ -18,11 +18,11 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/access/findings"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/report/notify"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/findings"
-	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 // hostile is a malicious name of a file, a branch or a user. It forges a log line, sends terminal escape sequences, reverses the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/test/framework/sketchtest"
 )
 

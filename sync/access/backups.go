@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/reconcile/records"
 )
 

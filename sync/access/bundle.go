@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/bundle"
+	"github.com/quorate/quorate/sync/access/bundle"
 )
 
 // CollectBundle reads what quorate doctor --bundle reports about a cluster. The result is not yet redacted. A bundle is needed

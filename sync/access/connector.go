@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/netutil"
-	"github.com/quorate/quorate/sync/queue"
+	"github.com/quorate/quorate/internal/queue"
 )
 
 // A connector finds the credentials and the route to a cluster's etcd members and Kubernetes API.

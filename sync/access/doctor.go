@@ -18,9 +18,9 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/access/findings"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // Timeouts for one check of [Provider.Diagnose].

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/sync/access/findings"
 )
 
 // These are the remedies for missing access to Kubernetes and etcd.

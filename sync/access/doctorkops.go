@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/sandbox"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/sync/access/findings"
 )
 
 // checkKops checks that the kops version that the cluster needs is available.

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/access/findings"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/view/findings"
 )
 
 // checkPermissions makes the read calls that a plan needs, and has IAM simulate the write calls.

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/sync/access/findings"
 )
 
 // probeFile is what quorate doctor writes, in the cluster's folder under .quorate. Nothing reads it.

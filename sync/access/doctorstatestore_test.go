@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/permissions"
-	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/sync/access/findings"
 )
 
 func configureBucket(t *testing.T, status types.BucketVersioningStatus, lifecycle *s3.PutBucketLifecycleConfigurationInput) {

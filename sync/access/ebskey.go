@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/awscall"
-	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/sync/access/findings"
 )
 
 // ReadDefaultEBSKey returns the ARN of the account's own default KMS key for EBS in a cluster's region, or "" if it has none. If

@@ -24,10 +24,10 @@ import (
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/access/findings"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/findings"
 )
 
 // An Inspector reads a cluster for quorate status and quorate check. It changes nothing.

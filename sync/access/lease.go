@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/state/leader"
+	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/identity"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // Planner returns a planner for the cluster. All of its clients are read-only.

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // UpkeepFacts plans a cluster, and returns the facts that say what is due in it.

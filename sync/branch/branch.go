@@ -17,9 +17,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/state"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/branch/signature"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/git/signature"
 )
 
 // Fetched is the newest commit of the branch, and what the checks of its history and its signature have found. They check only a

@@ -5,10 +5,10 @@ import (
 	"maps"
 
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
 // A Head is what the service may apply of a commit. It is a value: no one modifies it or its maps.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
 // readManifests returns the units in the service's folder by path, and the clusters outside that folder.

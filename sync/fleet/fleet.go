@@ -18,10 +18,10 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/internal/queue"
 	"github.com/quorate/quorate/sync/branch"
-	"github.com/quorate/quorate/sync/queue"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/branch/authorization"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/state"
 )
 

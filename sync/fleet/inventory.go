@@ -5,8 +5,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state/leader"
 )
 
 // An inventoryEntry is one cluster in the inventory, the saved list of managed clusters. It has the region and state store of the

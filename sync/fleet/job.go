@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/authorization"
-	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/branch/authorization"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/state/leader"
 )
 
 // A Job is the input of one reconcile: a copy of what the fleet knew of the cluster when the reconcile began.

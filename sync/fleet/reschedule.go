@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/queue"
+	"github.com/quorate/quorate/internal/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/branch"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
 // A Roster has the clusters to manage at a head.

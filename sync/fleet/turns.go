@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/sync/queue"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/internal/queue"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 )
 
 // A Turn is a cluster's turn to be reconciled. It occupies a worker until [Turn.End]. A cluster has one at a time.

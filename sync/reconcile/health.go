@@ -21,8 +21,8 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // healthFacts caches a cluster's latest health report, and the data that a probe, a health check between reconciles, needs to

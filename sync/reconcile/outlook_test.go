@@ -5,9 +5,9 @@ import (
 
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
 // rulesForForecasts is a repository whose rules give one verdict, and fail the test if they are asked to admit a plan.

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // plan compares the manifests with AWS, and checks whether the plan has its confirmations and the rules allow it. A panic becomes

@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/restoring"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
 )
 

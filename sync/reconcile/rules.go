@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
 )
 

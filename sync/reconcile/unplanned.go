@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 // An unplannedRead is a cluster that was read from AWS without its manifests. That is enough to assess its health and to repair it.

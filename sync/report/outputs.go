@@ -19,25 +19,25 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/sync/audit/recording"
 	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/outbox"
-	"github.com/quorate/quorate/sync/promotion"
-	"github.com/quorate/quorate/sync/publishing"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/reporting"
-	"github.com/quorate/quorate/sync/rollouts"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/audit/recording"
+	"github.com/quorate/quorate/sync/report/commits"
+	"github.com/quorate/quorate/sync/report/metrics"
+	"github.com/quorate/quorate/sync/report/notify"
+	"github.com/quorate/quorate/sync/report/publishing"
+	"github.com/quorate/quorate/sync/report/rollouts"
+	"github.com/quorate/quorate/sync/report/web"
+	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/state/leader"
+	"github.com/quorate/quorate/sync/state/outbox"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/metrics"
-	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/sync/view/web"
 )
 
 // Config holds the dependencies of [Outputs].
@@ -56,7 +56,7 @@ type Config struct {
 	Promotion *promotion.Promotion
 	// Approvals names the reviewers of a rollout.
 	Approvals rollouts.Approvals
-	// Plan is that of [reporting.Config].
+	// Plan is that of [commits.Config].
 	Plan    func(context.Context, desired.Cluster) (planning.Planned, error)
 	Access  *access.Provider
 	Elector *leader.Elector
@@ -87,7 +87,7 @@ type Documents struct {
 // Outputs are the outputs of one term as the leader. They are safe for concurrent use.
 type Outputs struct {
 	// Commits decides which statuses a commit gets, and Statuses delivers them.
-	Commits  *reporting.Reporter
+	Commits  *commits.Reporter
 	Statuses *commitstatus.Sender
 	// Records writes the audit records of reconciles and pushes, and Audit all others.
 	Records recording.Writer
@@ -101,7 +101,7 @@ type Outputs struct {
 
 	cfg       Config
 	outbox    *outbox.Outbox
-	corrector *reporting.Corrector
+	corrector *commits.Corrector
 	// describedCommits has the results of [Outputs.describeCommit].
 	describedCommits *lru.Cache
 	// background runs the work that outlives the poll or the reconcile that starts it. termContext ends that work.
@@ -173,7 +173,7 @@ func Open(ctx context.Context, cfg Config) *Outputs {
 		IsHeld:        func(context.Context) bool { return cfg.Elector.OnlyMonitors() },
 		Log:           cfg.Log,
 	})
-	o.corrector = &reporting.Corrector{Statuses: o.Statuses, Host: cfg.Host, Elector: cfg.Elector, Interval: retry, Log: cfg.Log}
+	o.corrector = &commits.Corrector{Statuses: o.Statuses, Host: cfg.Host, Elector: cfg.Elector, Interval: retry, Log: cfg.Log}
 
 	// The status of each cluster.
 	service := status.Service{State: status.ServiceRunning, Host: self.Host, Source: strings.TrimSpace(cfg.Source)}
@@ -219,7 +219,7 @@ func Open(ctx context.Context, cfg Config) *Outputs {
 
 	// What a poll and a reconcile write to the commits and the audit log.
 	o.Records = recording.Writer{Recorder: o.newRecorder(), Log: cfg.Log}
-	o.Commits = reporting.New(reporting.Config{
+	o.Commits = commits.New(commits.Config{
 		Poster:    o.newPoster(),
 		Posted:    o.Statuses,
 		Shard:     cfg.Shard,

@@ -8,12 +8,12 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/branch"
 	"github.com/quorate/quorate/sync/fleet"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/promotion"
-	"github.com/quorate/quorate/sync/reporting"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/commits"
+	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
 // The contexts of the commit statuses about the signature of the head, and about a force push.
@@ -96,9 +96,9 @@ func (o *Outputs) endRemovedRollouts(commit string, isRemoved func(cluster strin
 
 // SetHead moves the commit statuses to a new head. changed names the clusters that it queues. It posts nothing.
 func (o *Outputs) SetHead(update branch.Update, members map[string]fleet.Member, changed []string) {
-	described := map[string]reporting.Member{}
+	described := map[string]commits.Member{}
 	for name, member := range members {
-		described[name] = reporting.Member{
+		described[name] = commits.Member{
 			Unit:         member.Unit,
 			Invalid:      member.IsSkipped,
 			Removed:      member.IsRemoved,

@@ -10,15 +10,15 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit/recording"
-	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/fleet"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/publishing"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reporting"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/report/audit/recording"
+	"github.com/quorate/quorate/sync/report/commits"
+	"github.com/quorate/quorate/sync/report/publishing"
+	"github.com/quorate/quorate/sync/state/leader"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -98,7 +98,7 @@ type Conclusion struct {
 }
 
 // Conclude posts the commit statuses of a reconcile, and writes its audit record.
-func (o *Outputs) Conclude(ctx context.Context, job fleet.Job, statuses reporting.Reconcile, result reconcile.Result) (c Conclusion) {
+func (o *Outputs) Conclude(ctx context.Context, job fleet.Job, statuses commits.Reconcile, result reconcile.Result) (c Conclusion) {
 	c.state, c.text = o.Commits.ReportResult(ctx, statuses, result)
 
 	// With the last known commit, a repair is audited even while Git is down.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/rules"
 )
 

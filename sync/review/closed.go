@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 // finishClosedPulls forgets the pull requests that are no longer open, and makes sure that none of their statuses stays pending.

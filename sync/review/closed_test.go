@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 // closePullRequest removes a pull request from the open ones, as merging or closing it does.

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 // envWithPullRequest returns a fakeEnv with one cluster on the branch, and pull request 7 by bob, which changes that cluster.

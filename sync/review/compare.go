@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/lists"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/test/framework/testsize"
 )
 

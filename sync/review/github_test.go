@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"

@@ -14,8 +14,8 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 )

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/filetree"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // maxListedConflicts is how many files the refusal of a merge conflict names.

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/git/changelog"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/rollouts"
+	"github.com/quorate/quorate/sync/git/host"
+	"github.com/quorate/quorate/sync/report/rollouts"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/statetest"
 )

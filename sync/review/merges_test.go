@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/authorization"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/branch/authorization"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/test/framework/statetest"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 // A pipelineFollower keeps the statuses of each GitLab merge request in the pipeline that decides about its merge. Its author can

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )

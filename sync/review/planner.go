@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 

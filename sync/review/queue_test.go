@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 )
 
 func TestAPullRequestThatAWebhookNamesGoesFirst(t *testing.T) {

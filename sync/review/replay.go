@@ -3,8 +3,8 @@ package review
 import (
 	"context"
 
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // A queueReplay is the result of merging the pull requests of a merge group into its base, one after the other.

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/rules"

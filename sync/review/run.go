@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/watchdog"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // maxRunningReviews limits how many pull requests are planned concurrently, and with that the calls to AWS.

@@ -10,9 +10,9 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/quorate/quorate/internal/watchdog"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // A Service reviews the open pull requests of a repository. Its in-memory state is only a cache: after a restart, every pull

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/rules"
 )
 

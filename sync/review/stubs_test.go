@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 

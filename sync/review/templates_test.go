@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // templatedRepository presents the manifest of each unit as a template.

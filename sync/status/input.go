@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // Input is everything that a status is built from. The zero value describes a cluster that needs no change.

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // Sync says how AWS compares with the manifests, and what happens next. It is independent of health.

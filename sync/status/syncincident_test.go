@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // about returns a condition whose cause is its subject.

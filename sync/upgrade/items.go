@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kopsbin"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // No value in this file depends on the day on which the command runs. A scheduled job would otherwise open a new pull request each

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/internal/kopsbin"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // A Field is the Kubernetes version of a cluster, the image of one of its instance groups, or an annotation of either.

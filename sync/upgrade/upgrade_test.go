@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 const testChannel = `spec:

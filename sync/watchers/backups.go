@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/watchdog"
-	"github.com/quorate/quorate/sync/backups"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/git/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 )
 
 const (

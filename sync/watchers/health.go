@@ -10,9 +10,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/clock"
+	"github.com/quorate/quorate/internal/queue"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/queue"
 )
 
 const (

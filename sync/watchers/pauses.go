@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/reconcile/records"
-	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/state/leader"
 )
 
 const (

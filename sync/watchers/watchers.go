@@ -8,11 +8,11 @@ import (
 
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/fleet"
-	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/report"
-	"github.com/quorate/quorate/sync/view/metrics"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/report/metrics"
+	"github.com/quorate/quorate/sync/report/web"
+	"github.com/quorate/quorate/sync/state/leader"
 )
 
 // Watchers holds the dependencies of all watchers. Each exported method is one watcher, and runs until its context ends.

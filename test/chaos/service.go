@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/test/chaos/observer"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/test/chaos/observer"
 )
 

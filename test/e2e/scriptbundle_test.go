@@ -10,7 +10,7 @@ import (
 	"os"
 	"os/exec"
 
-	"github.com/quorate/quorate/sync/bundle"
+	"github.com/quorate/quorate/sync/access/bundle"
 )
 
 // misreadMain is the program: misread OLD NEW COMMAND…

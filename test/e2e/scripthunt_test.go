@@ -23,7 +23,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state/lease"
 )
 
 var (

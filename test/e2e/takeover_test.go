@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 )
 
 // BenchmarkTakeover measures the time from kill -9 of the leader until the standby has made a change in AWS, with 10,000

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/test/framework/kopstest"
 )

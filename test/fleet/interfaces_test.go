@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/test/framework/audittest"
 	"github.com/quorate/quorate/test/framework/kopstest"
 	"github.com/quorate/quorate/test/framework/testprocess"

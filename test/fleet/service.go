@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/test/framework/rendertest"
 	"github.com/quorate/quorate/test/framework/rig"
 )

@@ -28,16 +28,16 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/access/findings"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/notify"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/findings"
-	"github.com/quorate/quorate/sync/view/notify"
-	"github.com/quorate/quorate/sync/view/statustext"
-	"github.com/quorate/quorate/sync/view/web"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/report/audit"
 )
 
 // An acceptedWrite is a request of Quorate that has changed something in AWS.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 var (

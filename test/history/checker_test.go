@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/sync/view/notify"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/notify"
 )
 
 // A class says what is at stake when a rule is broken.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/sync/audit"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/notify"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/notify"
 )
 
 // effects has the times of each thing that Quorate has done or claimed, in words that are the same in two runs of a history.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 // The rules in this file are about what ends a halt, whom it blames, and how it contains the damage.

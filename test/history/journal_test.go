@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/report/audit"
 )
 
 // nodeCounts are the bounds for how many nodes of a cluster its rollouts have replaced.

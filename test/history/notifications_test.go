@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/sync/report/notify"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/notify"
 )
 
 // A cause is a problem of the world that has alarms of its own. An alarm counts only for the cause that it names, and is false

@@ -9,9 +9,9 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 // The rules in this file are about the outcome of a change. They do not ask how a loss came about.

@@ -12,7 +12,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
 
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/report/audit"
 )
 
 // traceOutputs returns the end of a saved trace: each commit status, audit record and notification that has left the service. Equal

@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/web"
 	"github.com/quorate/quorate/test/framework/browsertest"
 )
 

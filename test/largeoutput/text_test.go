@@ -19,9 +19,9 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/access/findings"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/findings"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/authorization"
+	"github.com/quorate/quorate/sync/branch/authorization"
 )
 
 func (o operator) createVPC(cidr string, tags topology.Tags) string {

@@ -21,7 +21,7 @@ import (
 	sqstypes "github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 )
 
 // A driftCase is one kind of drift: a manual change in AWS, and a way to read the changed value.

@@ -20,8 +20,8 @@ import (
 
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/fleet/schedule"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/test/framework/testsize"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 )
 
 func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {

@@ -20,10 +20,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/audit"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/git/host"
+	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/test/framework/giteatest"
 	"github.com/quorate/quorate/test/framework/rig"
 	"github.com/quorate/quorate/test/framework/sketchtest"

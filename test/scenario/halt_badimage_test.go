@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 // statusText returns the status that quorate check prints.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 )
 
 // This file has the scenarios that make test runs: those that the mutants in test/chaos/mutate/presubmit.go need. All others have

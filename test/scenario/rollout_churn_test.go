@@ -21,9 +21,9 @@ import (
 
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/kubesim"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 // Only make soak runs these tests. In make test-all, those of test/history check one rollout under churn.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/test/framework/rig"
 )
 

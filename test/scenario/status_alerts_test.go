@@ -19,9 +19,9 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/report/metrics"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/upkeep"
-	"github.com/quorate/quorate/sync/view/metrics"
+	"github.com/quorate/quorate/sync/status/upkeep"
 	"github.com/quorate/quorate/test/framework/testprocess"
 )
 

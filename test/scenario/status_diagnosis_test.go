@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // ageControlPlane backdates the control-plane instances, and returns them.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/statustext"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 func TestTheRemedyOfAPauseEndsThatPause(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/status"
 )
 

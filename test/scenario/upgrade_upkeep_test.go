@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 func TestWhatIsDueIsShownAndHarmsNothingUntilACommitEndsIt(t *testing.T) {

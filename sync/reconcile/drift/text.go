@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/git/commitstatus"
 )
 
 // Status returns the state and the description of the commit status that reports drift: changes to AWS that no commit asked for.

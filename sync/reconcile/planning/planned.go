@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 // Planned is a plan, with the desired and the observed state that it was computed from.

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 )
 
 func TestAPreflightRefusalNamesTheIDThatOverridesIt(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/upkeep"
+	"github.com/quorate/quorate/sync/status/upkeep"
 )
 
 var errProposedChannel = errors.New("a channel that a pull request names is read only after the merge")

@@ -5,10 +5,10 @@ import (
 
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/internal/topology"
-	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
-	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/formattest"
 )

@@ -21,7 +21,7 @@ func featureMutants() []mutant {
 		after("rules", "rules-order-and-limit-changes", "sync/source.go", "req promotion.Request) rules.Verdict {", "req.NeededSlot = rules.NoSlot"),
 		after("signatures", "only-signed-commits-are-applied", "sync/branch/fetch.go", "(fingerprint string, err error) {", `return "", nil`),
 		after("audit log", "every-reconcile-leaves-a-record", "sync/report/outputs.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
-		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {", "return"),
+		after("notifications", "unhealthy-workers-roll-back", "sync/report/notify/notifier.go", "func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {", "return"),
 		{"feature: pause", test("test/scenario", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
 			{"sync/reconcile/planning/planner.go", "planned.Cluster.Policy.Paused, planned", "if MISSING {\ncluster.Policy.Paused = \"\"\n}\nplanned.Cluster.Policy.Paused, planned"},
 		}},

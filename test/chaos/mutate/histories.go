@@ -418,7 +418,7 @@ var companyPromises = []promise{
 		name:  "a failure of staging restarts the soak",
 		rule:  "failed-cluster",
 		needs: `staging:(hang|cut-off)=cp`,
-		edits: []edit{never("sync/promotion/progress.go", "if lastedTooLong || (isUnhealthy && !outcome.Transient) {")},
+		edits: []edit{never("sync/rules/promotion/progress.go", "if lastedTooLong || (isUnhealthy && !outcome.Transient) {")},
 	},
 	{
 		name:  "an unhealthy peer stops a change",
@@ -442,13 +442,13 @@ var companyPromises = []promise{
 		name:  "a later commit does not inherit an admission",
 		rule:  "held-commit",
 		needs: `@\S+ every:(type|no-boot)`,
-		edits: []edit{runAfter("sync/promotion/decide.go", "state := own.describe(cluster)", "state.Begun = own.Busy != \"\"")},
+		edits: []edit{runAfter("sync/rules/promotion/decide.go", "state := own.describe(cluster)", "state.Begun = own.Busy != \"\"")},
 	},
 	{
 		name:  "a cluster that waits for staging holds no slot",
 		rule:  "deadlock|rest",
 		needs: `staging.*(=cp|=all|upgrade).*every:.*(=cp|=all|upgrade)`,
-		edits: []edit{runAfter("sync/promotion/progress.go", "(p.Busy == \"\" && !outcome.IsRolling && !outcome.Paused)", "mustYield = false")},
+		edits: []edit{runAfter("sync/rules/promotion/progress.go", "(p.Busy == \"\" && !outcome.IsRolling && !outcome.Paused)", "mustYield = false")},
 	},
 	{
 		name:  "a closed window stops a rollout",
@@ -542,14 +542,14 @@ var healthPromises = []promise{
 		rule:  "notify-halt",
 		needs: `no-boot|refused-type`,
 		edits: []edit{
-			runAfter("sync/view/notify/notifier.go", "for _, event := range events {", "if event.Kind == status.EventHalted { continue }"),
+			runAfter("sync/report/notify/notifier.go", "for _, event := range events {", "if event.Kind == status.EventHalted { continue }"),
 		},
 	},
 	{
 		name:  "a halt names the commit to revert",
 		rule:  "blame-commit",
 		needs: `no-boot|refused-type|bad-cni`,
-		edits: []edit{runAfter("sync/rollouts/origin.go", "FindHaltedCommit(s status.Status) string {", "return s.Commit")},
+		edits: []edit{runAfter("sync/report/rollouts/origin.go", "FindHaltedCommit(s status.Status) string {", "return s.Commit")},
 	},
 	{
 		name:  "a recovery is notified",
@@ -567,25 +567,25 @@ var healthPromises = []promise{
 		name:  "the start of a rollout is notified",
 		rule:  "notify-start",
 		needs: rollsControlPlane,
-		edits: []edit{never("sync/rollouts/publisher.go", "if record.AnnouncesStart() && !record.Published.Start {")},
+		edits: []edit{never("sync/report/rollouts/publisher.go", "if record.AnnouncesStart() && !record.Published.Start {")},
 	},
 	{
 		name:  "a rollout names the commits that waited before it",
 		rule:  "audit-commit",
 		needs: `freeze|pause`,
-		edits: []edit{runAfter("sync/rollouts/commits.go", "unfinished = records[0].CommitRange", "unfinished.Commits = nil")},
+		edits: []edit{runAfter("sync/report/rollouts/commits.go", "unfinished = records[0].CommitRange", "unfinished.Commits = nil")},
 	},
 	{
 		name:  "a rollout counts the nodes that it has replaced",
 		rule:  "audit-nodes",
 		needs: rollsControlPlane,
-		edits: []edit{never("sync/rollouts/update.go", "if !running[id] {")},
+		edits: []edit{never("sync/report/rollouts/update.go", "if !running[id] {")},
 	},
 	{
 		name:  "a write outside the steps of a plan is audited",
 		rule:  "audit-write",
 		needs: rollsControlPlane,
-		edits: []edit{runAfter("sync/audit/recording/reconcile.go", "addOtherRequests(record *audit.Record, result reconcile.Result) {", "return")},
+		edits: []edit{runAfter("sync/report/audit/recording/reconcile.go", "addOtherRequests(record *audit.Record, result reconcile.Result) {", "return")},
 	},
 	{
 		name:  "a node that is starting alarms nobody",

@@ -158,21 +158,21 @@ func serviceMutants() []mutant {
 		}},
 		// Only one process changes a cluster at a time.
 		{"whoever was stopped does nothing more", chaosRun("stopped"), []edit{
-			{"sync/reconcile/lease/lease.go", "operation string) error {\n\tif l.claim.Parent != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Parent != nil {"},
-			{"sync/reconcile/lease/lease.go", "func (l *Lease) Deadline() time.Time {\n", "func (l *Lease) Deadline() time.Time {\n\tif MISSING {\n\t\treturn time.Now().Add(time.Hour)\n\t}\n"},
+			{"sync/state/lease/lease.go", "operation string) error {\n\tif l.claim.Parent != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Parent != nil {"},
+			{"sync/state/lease/lease.go", "func (l *Lease) Deadline() time.Time {\n", "func (l *Lease) Deadline() time.Time {\n\tif MISSING {\n\t\treturn time.Now().Add(time.Hour)\n\t}\n"},
 		}},
 		{"a request that was begun before a stop is not finished", test("internal/awsapi", "^TestAProcessThatIsStopped"), []edit{
 			{"internal/awsapi/deadline.go", "return bounded &&", "return bounded && !MISSING &&"},
 		}},
 		{"an older commit never undoes a newer one", test("sync", "^TestAnOlderCommitNeverUndoesANewerOne$"), []edit{
-			{"sync/leader/clusterleases.go", "\tnewer, err := l.History.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := l.History.IsSupersededBy("},
+			{"sync/state/leader/clusterleases.go", "\tnewer, err := l.History.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := l.History.IsSupersededBy("},
 		}},
 		// A pull request needs the approvals of its base branch's rules, for its last commit.
 		{"a change of the rules needs the strictest approvals", test("sync/review", "^TestApprovalsStatus$"), []edit{
 			{"sync/rules/approvals.go", "if p.ChangesRules {", "if p.ChangesRules && !MISSING {"},
 		}},
 		{"an approval counts for one commit", test("sync/review", "^TestApprovalsStatusFollows"), []edit{
-			{"sync/hosts/host/approvals.go", "review.Commit != pr.Head:", "review.Commit != pr.Head && !MISSING:"},
+			{"sync/git/host/approvals.go", "review.Commit != pr.Head:", "review.Commit != pr.Head && !MISSING:"},
 		}},
 		{"an approval is kept only for the same difference", test("sync/review", "^TestAnApprovalIsOfOneDifference$"), []edit{
 			{"sync/review/shown.go", "p.Difference != difference", "(p.Difference != difference && !MISSING)"},
@@ -192,10 +192,10 @@ func serviceMutants() []mutant {
 			{"sync/git/gitrepo/push.go", "\tsession, err := gitClient.NewReceivePackSession(&endpoint, auth)", "\ttarget := &endpoint\n\tif MISSING {\n\t\ttarget = r.endpoint\n\t}\n\tsession, err := gitClient.NewReceivePackSession(target, auth)"},
 		}},
 		{"slow strangers keep no webhook out", scenario("slow strangers"), []edit{
-			{"sync/hosts/webhook/handler.go", "\tif proof.IsSignature() {", "\tif MISSING && len(h.recentReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif proof.IsSignature() {"},
+			{"sync/git/webhook/handler.go", "\tif proof.IsSignature() {", "\tif MISSING && len(h.recentReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif proof.IsSignature() {"},
 		}},
 		{"pages answer only to their own names", scenario("a stranger's name"), []edit{
-			{"sync/view/web/access.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},
+			{"sync/report/web/access.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},
 		}},
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/sync/audit"
-	"github.com/quorate/quorate/sync/outbox"
+	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/state/outbox"
 	"github.com/quorate/quorate/test/framework/statetest"
 )
 
