@@ -120,7 +120,7 @@ presubmit() {
 # cluster and drains a worker. The detector makes tests ten times as slow, so soak_race has the rest.
 race() {
 	go_test -race -timeout=20m -skip='^Test(RuleScripts|ReportedDriftStays|NoGroupIsCreated)' \
-		./test/scenario ./sync ./sync/{leader,publishing,queue,schedule,state,reconcile/lease,view/notify}
+		./test/scenario ./sync ./internal/queue ./sync/{fleet/...,state/...,report/publishing,report/notify}
 }
 
 all() {

@@ -57,7 +57,7 @@ func (t *term) reconcile(ctx context.Context, turn fleet.Turn) {
 	}
 
 	// Show a new commit as pending.
-	if job.Skip == nil && job.Reason.IsFromGit() {
+	if job.Skip == nil && job.Trigger.IsFromGit() {
 		t.out.Commits.ReportStart(ctx, statuses)
 	}
 
@@ -128,7 +128,7 @@ func (t *term) reconcile(ctx context.Context, turn fleet.Turn) {
 	t.reviews.Clusters.Observe(name, result)
 
 	t.out.Refresh(job, result)
-	s.cfg.Listeners.OnResult(job.Reason, job.Cluster, result)
+	s.cfg.Listeners.OnResult(job.Trigger, job.Cluster, result)
 }
 
 // recoverAsResult calls run, and turns a panic into a failed result, so that a bug that affects one cluster does not crash the service.

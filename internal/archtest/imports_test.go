@@ -95,6 +95,11 @@ func findViolations(pkg string, imports []string) []string {
 	return violations
 }
 
+// views format a status. Of the reconcile, they may know only the plain values that describe backups.
+var views = []string{
+	"sync/access/findings", "sync/report/historytext", "sync/report/metrics", "sync/report/notify", "sync/report/web", "sync/status/statustext",
+}
+
 // checkModuleImport returns the reason why pkg must not import another package of this module, or "" if it may.
 func checkModuleImport(pkg, imported string) string {
 	rule := importRules[pkg]
@@ -105,7 +110,9 @@ func checkModuleImport(pkg, imported string) string {
 		return "no operation imports another"
 	case (pkg == "apply/node" || pkg == "apply/availability") && (imported == "apply/pace" || imported == "apply/rollout"):
 		return "it must not know why a node goes"
-	case strings.HasPrefix(pkg, "sync/view/") && matchesAny([]string{"apply/...", "sync/reconcile/..."}, imported):
+	case importsUpward(pkg, imported):
+		return "a folder of sync imports only those below it; see syncFolders in internal/archtest/sync_test.go"
+	case slices.Contains(views, pkg) && matchesAny([]string{"apply/...", "sync/reconcile/..."}, imported) && imported != "sync/reconcile/backups":
 		return viewReason
 	case !matchesAny(rule.imports, imported):
 		return rule.reason + " (see its row in internal/archtest/table_test.go)"
@@ -136,6 +143,9 @@ func TestForbiddenImportsAreDetected(t *testing.T) {
 		"the gate imports the rollout":         {"apply/availability", module + "apply/rollout", "must not know why a node goes"},
 		"a view imports the reconcile":         {"sync/report/notify", module + "sync/reconcile", viewReason},
 		"a view imports apply":                 {"sync/report/metrics", module + "apply/node", viewReason},
+		"the branch posts a status":            {"sync/branch", module + "sync/report/commits", "only those below it"},
+		"the branch asks the fleet":            {"sync/branch/authorization", module + "sync/fleet", "only those below it"},
+		"the outputs read a job":               {"sync/report", module + "sync/fleet", ""},
 		"apply reads a plan":                   {"apply", module + "diff", ""},
 		"sync joins the stages":                {"sync", module + "sync/reconcile", ""},
 		"a pattern is not a prefix":            {"cmd/quorate", module + "syncing", "cmd/quorate must not import syncing"},

@@ -836,6 +836,10 @@ var mayImportParent = map[string]string{
 	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
 
 	"sync/report/audit/recording": "it writes the records that package audit defines, and audit does not import it",
+	"sync/rules/promotion":        "it gathers the input of the decisions in package rules, and rules does not import it",
+	"sync/state/leader":           "it keeps its lease in the store that package state defines, and state does not import it",
+	"sync/state/outbox":           "it saves its queues in the documents that package state defines, and state does not import it",
+	"sync/status/statustext":      "it formats the status that package status defines, and status does not import it",
 }
 
 // libraryRules restrict which packages may import a third-party library.

@@ -56,9 +56,9 @@ type Branch struct {
 	// descendants has, for the commits that [Branch.IsInHistory] has found, the last head that had them. notInHistory has, for those
 	// that it has not found, the head that lacked them.
 	descendants, notInHistory sync.Map
-	// lastFetchTook is the duration of the last successful [Branch.Fetch]. gaveUpAt is when [Branch.AskForHead] last gave up.
-	lastFetchTook atomic.Int64
-	gaveUpAt      atomic.Pointer[time.Time]
+	// idlePollTook is the duration of the last poll that found no new commit. gaveUpAt is when [Branch.AskForHead] last gave up.
+	idlePollTook atomic.Int64
+	gaveUpAt     atomic.Pointer[time.Time]
 	// root is the last result of [Branch.FindRoot].
 	root atomic.Pointer[string]
 

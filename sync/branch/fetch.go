@@ -41,7 +41,9 @@ func (b *Branch) Fetch(ctx context.Context) (Fetched, error) {
 	if err != nil {
 		return Fetched{}, err
 	}
-	b.lastFetchTook.Store(int64(time.Since(began)))
+	if commit.Hash == b.head.Commit.Hash {
+		b.idlePollTook.Store(int64(time.Since(began)))
+	}
 
 	fetched := Fetched{Commit: commit, areApprovalsDue: b.approvals != nil && b.approvals.IsDue(ctx)}
 	if commit.Hash == b.head.Commit.Hash {

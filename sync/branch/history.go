@@ -47,7 +47,7 @@ func (b *Branch) extendHistory(previous, head string) {
 	}
 }
 
-// minPatience is the least time for which [Branch.AskForHead] waits. A slow Git host gets patienceFactor times what a poll took.
+// minPatience is the least time for which [Branch.AskForHead] waits. A slow Git host gets patienceFactor times an idle poll.
 const (
 	minPatience    = 5 * time.Second
 	patienceFactor = 4
@@ -58,7 +58,7 @@ const (
 // It gives up on a Git host that hangs long before a poll does, because the cluster's status is not renewed meanwhile. The next steps
 // of that reconcile then fail at once.
 func (b *Branch) AskForHead(ctx context.Context) (string, error) {
-	patience := max(minPatience, patienceFactor*time.Duration(b.lastFetchTook.Load()))
+	patience := max(minPatience, patienceFactor*time.Duration(b.idlePollTook.Load()))
 	errSilent := fmt.Errorf("the Git host has not answered within %s", patience.Round(time.Second))
 	if gaveUp := b.gaveUpAt.Load(); gaveUp != nil && time.Since(*gaveUp) < minPatience {
 		return "", errSilent

@@ -14,7 +14,7 @@ import (
 // A Job is the input of one reconcile: a copy of what the fleet knew of the cluster when the reconcile began.
 type Job struct {
 	Cluster desired.Cluster
-	Reason  schedule.Reason
+	Trigger schedule.Reason
 	Began   time.Time
 	// Commit is the head, or empty if Git has not been read. LastKnownCommit is then the last that the cluster was reconciled at.
 	Commit, LastKnownCommit string
@@ -45,7 +45,7 @@ func (f *Fleet) Take(turn Turn) (_ Job, isManaged bool) {
 	monitorOnly := managed.isRemoved() && !entry.InFlight
 	return Job{
 		Cluster:         managed.want,
-		Reason:          turn.reason,
+		Trigger:         turn.reason,
 		Began:           time.Now(),
 		Commit:          f.head.Commit.Hash,
 		LastKnownCommit: cmp.Or(f.head.Commit.Hash, entry.Commit),

@@ -70,6 +70,7 @@ func (o *Outputs) Read(ctx context.Context, update branch.Update, unenforced con
 
 // Manifests posts the statuses of the manifests that a new head has broken, mended or removed.
 func (o *Outputs) Manifests(ctx context.Context, update branch.Update, removed []desired.Cluster) {
+	o.Commits.RememberDigests(update.Commit.Hash, update.Rules.Rules.StateStore, update.Units)
 	o.Commits.ReportManifests(ctx, update.Commit.Hash, update.Before.Units, update.Units)
 	for _, cluster := range removed {
 		o.Commits.StartRemovalReport(ctx, update.Commit.Hash, cluster)

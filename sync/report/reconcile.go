@@ -102,7 +102,7 @@ func (o *Outputs) Conclude(ctx context.Context, job fleet.Job, statuses commits.
 	c.state, c.text = o.Commits.ReportResult(ctx, statuses, result)
 
 	// With the last known commit, a repair is audited even while Git is down.
-	o.Records.RecordReconcile(ctx, job.LastKnownCommit, job.Reason, job.Cluster, result, job.Began)
+	o.Records.RecordReconcile(ctx, job.LastKnownCommit, job.Trigger, job.Cluster, result, job.Began)
 	return c
 }
 
@@ -113,7 +113,7 @@ func (o *Outputs) Log(ctx context.Context, job fleet.Job, result reconcile.Resul
 	attrs := []any{
 		"cluster", cluster,
 		"commit", job.LastKnownCommit,
-		"trigger", job.Reason,
+		"trigger", job.Trigger,
 		"mode", result.Mode,
 		"state", conclusion.state,
 		"changes", len(result.Planned.Plan.Changes),
@@ -139,12 +139,12 @@ func (o *Outputs) Log(ctx context.Context, job fleet.Job, result reconcile.Resul
 // Refresh renews the outputs that are too costly for every reconcile. After a drift check or a webhook, it has the commit statuses
 // compared with the Git host's. After a drift check, it also reads when etcd was last backed up and when the certificates expire.
 func (o *Outputs) Refresh(job fleet.Job, result reconcile.Result) {
-	if job.Reason == schedule.Drift || job.Reason == schedule.Webhook {
+	if job.Trigger == schedule.Drift || job.Trigger == schedule.Webhook {
 		o.corrector.Check(result.Status.Commit)
 	}
 
 	planned := result.Planned
-	if job.Reason != schedule.Drift || result.Err != nil || !o.cfg.ServesWeb || planned.Stopped() {
+	if job.Trigger != schedule.Drift || result.Err != nil || !o.cfg.ServesWeb || planned.Stopped() {
 		return
 	}
 

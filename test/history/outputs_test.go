@@ -22,7 +22,18 @@ func (w *world) traceOutputs() string {
 		return ""
 	}
 
-	lines := append([]string{"", "", "commit statuses and audit records"}, w.listPushedNotes()...)
+	// The service appends some records in the background, so their order and the push that takes them vary from run to run.
+	statuses, records := w.listPushedNotes()
+	slices.Sort(records)
+
+	// Clusters that are reconciled at once post in any order. The statuses of one context on one commit keep theirs.
+	slices.SortStableFunc(statuses, func(a, b string) int {
+		keyOfA, _, _ := strings.Cut(a, ": ")
+		keyOfB, _, _ := strings.Cut(b, ": ")
+		return strings.Compare(keyOfA, keyOfB)
+	})
+
+	lines := slices.Concat([]string{"", "", "commit statuses"}, statuses, []string{"", "audit records"}, records)
 	for _, c := range w.clusters {
 		lines = append(lines, "", "notifications of "+c.name)
 		for _, sent := range c.notices {
@@ -35,12 +46,12 @@ func (w *world) traceOutputs() string {
 }
 
 // listPushedNotes returns the commit statuses and the audit records that each push has added to the notes, oldest first.
-func (w *world) listPushedNotes() (lines []string) {
+func (w *world) listPushedNotes() (statuses, records []string) {
 	repo, err := git.PlainOpen(w.repository.dir)
 	w.must(err)
 	ref, err := repo.Reference(audit.Ref, true)
 	if errors.Is(err, plumbing.ErrReferenceNotFound) {
-		return nil
+		return nil, nil
 	}
 	w.must(err)
 
@@ -66,13 +77,19 @@ func (w *world) listPushedNotes() (lines []string) {
 			old, path := w.readLines(from), change.To.Name
 			for _, line := range w.readLines(to) {
 				isLink := strings.HasPrefix(line, "audit: ") || path == audit.Root+"/last.json"
-				if !isLink && !slices.Contains(old, line) {
-					lines = append(lines, fmt.Sprintf("%6s  %s  %s", w.format(push.Committer.When), path, line))
+				if isLink || slices.Contains(old, line) {
+					continue
+				}
+
+				if strings.HasPrefix(path, audit.Root+"/") {
+					records = append(records, hideRandomValues(line))
+				} else {
+					statuses = append(statuses, fmt.Sprintf("%6s  %s  %s", w.format(push.Committer.When), path, line))
 				}
 			}
 		}
 	}
-	return lines
+	return statuses, records
 }
 
 func (w *world) readLines(file *object.File) []string {
@@ -85,22 +102,12 @@ func (w *world) readLines(file *object.File) []string {
 }
 
 var (
-	// randomID matches the ID of a record, a rollout or a pause.
-	randomID = regexp.MustCompile(`[A-Z2-7]{26}`)
-	// volatileField matches the fields of a record that depend on those IDs, on the service's random key or on the process.
-	volatileField = regexp.MustCompile(`"(previous|sha256|signer|signature|takesOverFrom|holder)":"[^"]*"`)
-	// recordedRequest matches the ID of an AWS request. Concurrent steps get theirs in any order.
-	recordedRequest = regexp.MustCompile(`"id":"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"`)
+	// randomID matches the ID of a record, a rollout or a pause, and that of an AWS request, which concurrent steps get in any order.
+	randomID = regexp.MustCompile(`[A-Z2-7]{26}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+	// volatileField matches the fields of a record that depend on its place in the log, on the service's random key or on the process.
+	volatileField = regexp.MustCompile(`"(after|sequence|previous|signer|signature|takesOverFrom|holder)":("[^"]*"|\d+|\{[^}]*\}),?`)
 )
 
-// hideRandomValues numbers the random IDs in the order of their appearance, so that a trace still shows which belong together.
 func hideRandomValues(text string) string {
-	text = recordedRequest.ReplaceAllString(text, `"id":"…"`)
-	numbers := map[string]int{}
-	return randomID.ReplaceAllStringFunc(volatileField.ReplaceAllString(text, `"$1":"…"`), func(id string) string {
-		if numbers[id] == 0 {
-			numbers[id] = len(numbers) + 1
-		}
-		return fmt.Sprint("ID", numbers[id])
-	})
+	return randomID.ReplaceAllString(volatileField.ReplaceAllString(text, ""), "ID")
 }
