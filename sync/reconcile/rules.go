@@ -119,7 +119,7 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 	return growth
 }
 
-// hold returns the verdict for manifests that stand in for unauthorised ones, and the workers that they add.
+// hold returns the verdict for manifests that stand in for unauthorized ones, and the workers that they add.
 func (run reconcileRun) hold(planned planning.Planned) (*rules.Verdict, []diff.Change) {
 	verdict := &rules.Verdict{Answer: rules.Wait, Reason: run.Hold}
 	if run.Hold.Who.IsPerson() {

@@ -38,10 +38,10 @@ type change struct {
 	// filesHash is the hash of the cluster's files in the merge result. For a removed cluster it is the old hash with a
 	// prefix, so that no plan of the old files is reused for the removal.
 	filesHash string
-	// base is the cluster as it was last authorised, or nil if it has never had valid manifests. baseHash is the hash of its files.
+	// base is the cluster as it was last authorized, or nil if it has never had valid manifests. baseHash is the hash of its files.
 	base     *desired.Cluster
 	baseHash string
-	// isRepair is set if the base branch has no valid manifests of the cluster, and isHeld if those are not authorised.
+	// isRepair is set if the base branch has no valid manifests of the cluster, and isHeld if those are not authorized.
 	isRepair, isHeld bool
 	// newImages are the clusters of the same pull request whose images it changes.
 	newImages []desired.Cluster
@@ -57,7 +57,7 @@ type pullImpact struct {
 	// filesDigest and difference are the results of [digestChangedFiles] and [digestDifference]. They are empty if the merge fails.
 	filesDigest, difference string
 
-	// edits has the [authorization.Digest] of what it does to each cluster and to the rules, since they were last authorised.
+	// edits has the [authorization.Digest] of what it does to each cluster and to the rules, since they were last authorized.
 	edits map[string]string
 
 	changes  []change // sorted by cluster name
@@ -208,7 +208,7 @@ func (impact *pullImpact) addBases(branch map[string]manifests.Unit) {
 	}
 }
 
-// addBaseline compares the clusters that the pull request touches with their last authorised manifests, so that its approval is one
+// addBaseline compares the clusters that the pull request touches with their last authorized manifests, so that its approval is one
 // of all that its merge releases. If it touches nothing, it releases up to limit held clusters. One for dev leaves prod alone.
 func (impact *pullImpact) addBaseline(baseline authorization.Baseline, merged map[string]manifests.Unit, limit int) {
 	if impact.isEmpty() {

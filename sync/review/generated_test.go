@@ -217,7 +217,7 @@ func (m *merger) mergeOne() {
 }
 
 // prepareUnapproved reports whether the result of landing values without an approval is beyond doubt. It is not if they undo what has
-// never been authorised. It closes the approved pull requests that set the same, because that very difference has its approvals.
+// never been authorized. It closes the approved pull requests that set the same, because that very difference has its approvals.
 func (m *merger) prepareUnapproved(values settings) bool {
 	for s := range values {
 		if m.behindHold[s] && slices.Contains(m.listHeld(), s.cluster) {

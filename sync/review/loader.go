@@ -136,7 +136,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	impact.edits = impact.listEdits()
 	impact.mergedRules = book.baseRules
 
-	// Rules that are not authorised block each cluster that has approvals, so a pull request for one releases them too.
+	// Rules that are not authorized block each cluster that has approvals, so a pull request for one releases them too.
 	isBlocked := func(c change) bool { return len(book.baseRules.EnvironmentFor(c.want.File).Approvals) > 0 }
 	if impact.rulesChanged || touchesNothing || slices.ContainsFunc(impact.changes, isBlocked) {
 		l.compareRules(ctx, &impact, book, proposed, mayPlan)

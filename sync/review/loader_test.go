@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-func TestAMisspeltKeyInTheRulesIsTheOnlyProblem(t *testing.T) {
+func TestAMisspelledKeyInTheRulesIsTheOnlyProblem(t *testing.T) {
 	const valid = "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: s3://state\natOnce: 1\n"
 	withoutConfigBase := regexp.MustCompile(`(?m)^  configBase: .*\n`).ReplaceAllString(clusterManifest("one.example.com"), "")
 

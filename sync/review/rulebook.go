@@ -24,7 +24,7 @@ type baseRulebook struct {
 	baseline authorization.Baseline
 }
 
-// readRulebook reads quorate.yaml at the base of a pull request, unless other rules were the last to be authorised.
+// readRulebook reads quorate.yaml at the base of a pull request, unless other rules were the last to be authorized.
 func (l *loader) readRulebook(base string, baseline authorization.Baseline) (baseRulebook, error) {
 	file, err := l.readRulesFile(base)
 	if authorized, isBehind := baseline[authorization.RulesKey]; isBehind {
@@ -91,7 +91,7 @@ func (l *loader) withRulesAt(commit string, units map[string]manifests.Unit) (co
 	return commitFiles{units: units, rules: file}, nil
 }
 
-// compareRules adds to the impact how the rules of the merge result differ from the last authorised ones.
+// compareRules adds to the impact how the rules of the merge result differ from the last authorized ones.
 func (l *loader) compareRules(ctx context.Context, impact *pullImpact, book baseRulebook, proposed commitFiles, mayPlan bool) {
 	if base, isBehind := book.baseline[authorization.RulesKey]; !impact.rulesChanged && !(isBehind && base.IsHeld) {
 		return
@@ -100,7 +100,7 @@ func (l *loader) compareRules(ctx context.Context, impact *pullImpact, book base
 	edits := digestRules(rulesFile{exists: book.baseRulesText != "", text: book.baseRulesText}, proposed.rules)
 	impact.rulesChanged = edits != "" || book.baseRulesInvalid
 	if !impact.rulesChanged {
-		return // it reverts what was not authorised
+		return // it reverts what was not authorized
 	}
 	impact.edits[authorization.RulesKey] = edits
 

@@ -52,16 +52,16 @@ func TestNewClusterIsPlannedAndCommentedOnce(t *testing.T) {
 
 func TestInvalidManifestFailsAndIsCommentedWithPositions(t *testing.T) {
 	one := clusterManifest("one.example.com")
-	misspelt := strings.Replace(one, "networkCIDR:", "networkCIDRR:", 1)
+	misspelled := strings.Replace(one, "networkCIDR:", "networkCIDRR:", 1)
 	schema := sketchtest.Schema(t)
-	for _, manifest := range []string{one, misspelt} { // kops runs in real time, so fill the cache before synctest starts
+	for _, manifest := range []string{one, misspelled} { // kops runs in real time, so fill the cache before synctest starts
 		desired.BuildChecked("", []desired.File{{Data: []byte(manifest)}}, schema, nil)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		d.push("a", map[string]string{"one": one})
-		d.propose(7, "b", map[string]string{"one": misspelt})
-		d.propose(8, "f", map[string]string{"one": misspelt}, func(pr *host.PullRequest) { pr.Fork = true })
+		d.propose(7, "b", map[string]string{"one": misspelled})
+		d.propose(8, "f", map[string]string{"one": misspelled}, func(pr *host.PullRequest) { pr.Fork = true })
 		s := d.startService(t, func(c *Config) {
 			stubsOf(c).kops = func(context.Context) manifests.Kops { return manifests.Kops{Schema: schema} }
 		})

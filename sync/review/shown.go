@@ -48,7 +48,7 @@ type shownPlan struct {
 	Subjects   map[rules.Subject]priorReviews `json:"subjects,omitempty"`
 	// EarlierHeads were shown with the same Difference, oldest first. A review of one of them is a review of Head.
 	EarlierHeads []string `json:"earlierHeads,omitempty"`
-	// Edits is [pullImpact.edits]. It differs from Difference while the branch has commits that are not authorised.
+	// Edits is [pullImpact.edits]. It differs from Difference while the branch has commits that are not authorized.
 	Edits map[string]string `json:"edits,omitempty"`
 	// Ended has Subjects and EarlierHeads once the difference has reached the branch. They then count only for that merge.
 	Ended endedPlan `json:"ended,omitzero"`

@@ -30,7 +30,7 @@ func (n *scenario) wantAtRest() {
 	}
 }
 
-func TestCancelledLaunchesRollBackAndARevertEndsTheHalt(t *testing.T) {
+func TestCanceledLaunchesRollBackAndARevertEndsTheHalt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

@@ -99,7 +99,7 @@ func TestWaitingClusterIsRequeuedSoonAndFailingClusterBacksOff(t *testing.T) {
 	})
 }
 
-func TestCancelledRetryDoesNotFire(t *testing.T) {
+func TestCanceledRetryDoesNotFire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, quietConfig())
 		s.RequeueAfterFailure("gone")
@@ -172,7 +172,7 @@ func TestJitterIsAtMostTenPercent(t *testing.T) {
 	})
 }
 
-func TestTriggersEndWhenTheContextIsCancelled(t *testing.T) {
+func TestTriggersEndWhenTheContextIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Minute, cancel)

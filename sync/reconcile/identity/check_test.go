@@ -306,7 +306,7 @@ func TestRequestedDeletionIsNotReportedAsALoss(t *testing.T) {
 	f.expect("")
 }
 
-func TestUnlistedVolumeIsRefusedAfterACancelledDeletion(t *testing.T) {
+func TestUnlistedVolumeIsRefusedAfterACanceledDeletion(t *testing.T) {
 	f := newFixture(t).createResources()
 	f.cluster.Policy.Deletion = true
 	f.expect("")

@@ -24,7 +24,7 @@ import (
 // A Merge is what a pull request does to the manifests of one cluster.
 type Merge struct {
 	Result desired.Cluster
-	// Base is the cluster as it was last authorised. It is nil if the cluster is new, or has never had valid manifests.
+	// Base is the cluster as it was last authorized. It is nil if the cluster is new, or has never had valid manifests.
 	Base *desired.Cluster
 	// IsRepair is set if the base branch lacks valid manifests of the cluster, so that whatever is pending waits for this merge.
 	IsRepair bool

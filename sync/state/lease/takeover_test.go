@@ -108,7 +108,7 @@ func TestNoSettleWaitAfterTheOldLeaderLeaseExpired(t *testing.T) {
 	}
 }
 
-func TestALeaseIsNotOverwrittenIfTheWaitIsCancelled(t *testing.T) {
+func TestALeaseIsNotOverwrittenIfTheWaitIsCanceled(t *testing.T) {
 	for _, stored := range []string{``, `{"id":`, `{"seconds":120}`} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), DefaultDuration-time.Second)
