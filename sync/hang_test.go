@@ -3,6 +3,7 @@ package sync
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -57,11 +58,13 @@ func TestAResumeAndACheckAreAnsweredWhileTheGitHostHangs(t *testing.T) {
 			return reconcile.Result{Status: status.Status{Sync: status.Paused}}
 		}
 
-		var err error
+		var result reconcile.Result
 		for range 3 {
-			err = req.Source.ConfirmCommit(ctx, req.Commit)
+			if wait, waits := errors.AsType[*condition.WaitError](req.Source.ConfirmCommit(ctx, req.Commit)); waits {
+				result.Report.NotReady = []condition.Condition{wait.Reason}
+			}
 		}
-		return built(reconcile.Result{Err: err})
+		return built(result)
 	}
 
 	polls, results := make(chan string, 10), make(chan schedule.Reason, 10)
@@ -111,7 +114,7 @@ func TestAResumeAndACheckAreAnsweredWhileTheGitHostHangs(t *testing.T) {
 
 	isPaused.Store(false)
 	opened.fleet.Enqueue(ctx, cluster, schedule.Retry) // as the watcher of pauses does
-	awaitAnswer("a resume", status.Waiting)
+	awaitAnswer("a resume", status.Progressing)
 	if why := s.board.Status(cluster).SyncReason(); !why.Is(condition.CommitUnconfirmed) {
 		t.Errorf("after a resume, the cluster waits for %q, want the Git host", why)
 	}
