@@ -133,9 +133,7 @@ type testEnv struct {
 
 func startLoop(t *testing.T, env *testEnv) {
 	t.Helper()
-
-	// The odd milliseconds keep a poll and a retry from firing at the same moment, where their goroutines would race.
-	intervals := schedule.Config{Poll: 30*time.Second + 13*time.Millisecond, WaitInterval: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }}
+	intervals := schedule.Config{Poll: 30 * time.Second, WaitInterval: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }}
 	term := openFakeTerm(t, Config{Schedule: intervals}, env.fakes(t))
 
 	ctx, stop := context.WithCancel(t.Context())

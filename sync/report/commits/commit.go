@@ -121,7 +121,7 @@ func (r *Reporter) ReportOverride(ctx context.Context, commit string, result rec
 func (r *Reporter) StartRemovalReport(ctx context.Context, commit string, cluster desired.Cluster) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.removing[cluster.Name] = true
+	r.removing[cluster.Name] = commit
 
 	r.removalReports.Go(func() {
 		ctx, report := watchdog.Begin(ctx, "removed clusters")

@@ -69,8 +69,8 @@ type Reporter struct {
 	// clusters has all managed clusters by name, and members those whose manifests the head has.
 	clusters map[string]*clusterState
 	members  map[string]Member
-	// removing has the clusters whose removal has not been posted yet.
-	removing map[string]bool
+	// removing has the clusters whose removal has not been posted yet, each with the commit that removes it.
+	removing map[string]string
 
 	// rollUpMu guards rollUp, the last posted commit status that summarizes all clusters. It is locked before mu.
 	rollUpMu sync.Mutex
@@ -81,7 +81,7 @@ type Reporter struct {
 
 // New returns a Reporter that knows no head yet.
 func New(cfg Config) *Reporter {
-	return &Reporter{cfg: cfg, digests: lru.New(maxDigestCommits), clusters: map[string]*clusterState{}, removing: map[string]bool{}}
+	return &Reporter{cfg: cfg, digests: lru.New(maxDigestCommits), clusters: map[string]*clusterState{}, removing: map[string]string{}}
 }
 
 // A clusterState is what a [Reporter] remembers about one cluster, until [Reporter.Forget].

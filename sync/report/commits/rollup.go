@@ -45,8 +45,12 @@ func (r *Reporter) PostRollUp(ctx context.Context) {
 		states[name] = worseState(applyState, member.cluster.drift)
 		countedAsCluster[manifestsContext(member.Unit)] = member.Invalid
 	}
-	for name := range r.removing {
-		states[name] = commitstatus.Pending
+
+	// The report of a removal begins before the head moves. Say a reconcile ends in between: the old head would stay pending for good.
+	for name, commit := range r.removing {
+		if commit == r.head {
+			states[name] = commitstatus.Pending
+		}
 	}
 	r.mu.Unlock()
 	if status.Commit == "" {
