@@ -189,7 +189,9 @@ func TestClosingThePortOfALoadBalancerIsNoSuccess(t *testing.T) {
 		if n.isConverged() {
 			t.Fatal("the change has succeeded")
 		}
-		n.wantReported("load balancer shop-0 has 0 of 3 healthy targets")
+		if reason := n.last.Status.SyncReason().String(); !strings.Contains(reason, "load balancer shop-0 has 0 of 3 healthy targets") {
+			t.Errorf("the status does not count the targets: %s", reason)
+		}
 
 		// A revert gives the load balancer no target by itself.
 		n.commitManifest(open, "revert")
