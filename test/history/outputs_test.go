@@ -47,7 +47,7 @@ func (w *world) traceOutputs() string {
 
 // listPushedNotes returns the commit statuses and the audit records that each push has added to the notes, oldest first.
 func (w *world) listPushedNotes() (statuses, records []string) {
-	repo, err := git.PlainOpen(w.repository.dir)
+	repo, err := git.PlainOpen(w.repository.Dir)
 	w.must(err)
 	ref, err := repo.Reference(audit.Ref, true)
 	if errors.Is(err, plumbing.ErrReferenceNotFound) {
