@@ -96,7 +96,7 @@ func newSimulatedDay(t *testing.T, seed uint64) *simulatedDay {
 }
 
 // wantNoDrift reconciles, and checks that there is no drift and no mutating call. It allows writes of Quorate's own tags, which
-// record since when a control-plane node has been down, and of its progress clock.
+// record since when a control-plane node has been down, of its progress clock, and of the watch that follows such a write.
 func (d *simulatedDay) wantNoDrift(after string) {
 	d.Helper()
 	var mu gosync.Mutex
@@ -106,7 +106,8 @@ func (d *simulatedDay) wantNoDrift(after string) {
 		defer mu.Unlock()
 		isOwnTag := strings.HasSuffix(c.Operation, "Tags") && bytes.Contains(c.Body, []byte("quorate.dev%2F"))
 		isRolloutRecord := c.Operation == "PutObject" && bytes.Contains(c.Body, []byte(`"baseline"`))
-		if c.Mutating && !isOwnTag && !isRolloutRecord {
+		isWatchRecord := c.Operation == "PutObject" && bytes.Contains(c.Body, []byte(`"written"`))
+		if c.Mutating && !isOwnTag && !isRolloutRecord && !isWatchRecord {
 			mutations = append(mutations, c.Operation)
 		}
 		return awssim.Proceed
