@@ -86,7 +86,7 @@ func (t *term) poll(ctx context.Context, reason schedule.Reason) {
 	// Queue the reconciles, and publish how the poll has ended.
 	t.fleet.EnqueueChanged(ctx, changed, reason, isFirstPoll)
 	t.markPolled()
-	t.out.Polled(gitErr, t.session.ListDamaged())
+	t.out.Polled(gitErr, t.session.ListDamaged()) //nolint:contextcheck // the session has its own context
 	s.cfg.Listeners.OnPoll(t.fleet.Commit(), gitErr)
 }
 

@@ -127,7 +127,7 @@ func (t *term) reconcile(ctx context.Context, turn fleet.Turn) {
 	t.proposals.Observe(name, result)
 	t.reviews.Clusters.Observe(name, result)
 
-	t.out.Refresh(job, result)
+	t.out.Refresh(ctx, job, result)
 	s.cfg.Listeners.OnResult(job.Trigger, job.Cluster, result)
 }
 

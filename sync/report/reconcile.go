@@ -138,7 +138,7 @@ func (o *Outputs) Log(ctx context.Context, job fleet.Job, result reconcile.Resul
 
 // Refresh renews the outputs that are too costly for every reconcile. After a drift check or a webhook, it has the commit statuses
 // compared with the Git host's. After a drift check, it also reads when etcd was last backed up and when the certificates expire.
-func (o *Outputs) Refresh(job fleet.Job, result reconcile.Result) {
+func (o *Outputs) Refresh(ctx context.Context, job fleet.Job, result reconcile.Result) {
 	if job.Trigger == schedule.Drift || job.Trigger == schedule.Webhook {
 		o.corrector.Check(result.Status.Commit)
 	}
@@ -148,7 +148,6 @@ func (o *Outputs) Refresh(job fleet.Job, result reconcile.Result) {
 		return
 	}
 
-	ctx := context.Background() // each request has its own timeout
 	inspector := access.Inspector{Provider: o.cfg.Access}
 	for _, copied := range inspector.Backups(ctx, planned) {
 		if copied.Backup.Known() && copied.Snapshot.Known() {

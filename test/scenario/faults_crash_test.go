@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/test/framework/testsize"
 )
 
 // inventory counts the region's resources by type and name, ignoring IDs. It skips Quorate's own state, and the etcd snapshots
@@ -83,6 +84,7 @@ var noCrash = crashPoint{}
 // TestKilledCreationOrRolloutEndsWithTheSameResources creates the HA cluster, and replaces its control-plane nodes and workers. The
 // process is killed before and after mutating calls; see -deaths.
 func TestKilledCreationOrRolloutEndsWithTheSameResources(t *testing.T) {
+	testsize.Extended(t)
 	t.Parallel()
 	const hooked = "instance nodes.ha.example.com" // old workers keep running while they wait for their lifecycle hook
 	t.Run("building", func(t *testing.T) {
