@@ -37,6 +37,9 @@ type Balancer struct {
 	// successor may fail in the same way.
 	FailedBefore map[string]topology.Ref `json:"failedBefore,omitempty"`
 
+	// LacksZone is set if one of those was in a zone that it lacks. A successor is then healthy only by the luck of its zone.
+	LacksZone bool `json:"lacksZone,omitempty"`
+
 	// IsUnread is set if it could not be read before the first write. Nothing is excused then.
 	IsUnread bool `json:"unread,omitempty"`
 	// IsAccepted is set if a user has agreed that it loses its groups, or that nodes are in zones which it lacks.
@@ -63,6 +66,7 @@ func (p *pass) addBalancers() {
 				continue
 			}
 			b = Balancer{IsUnread: seen.Err != nil, FailedBefore: p.listUnhealthy(seen)}
+			b.LacksZone = slices.Contains(slices.Collect(maps.Values(seen.Targets)), actual.TargetUnused)
 		}
 
 		if len(b.Groups) > 0 && len(seen.Groups) == 0 {
@@ -295,7 +299,9 @@ func (p *pass) readServedPods(b Balancer, seen actual.Balancer) (Balancer, readi
 		if state == actual.TargetHealthy || (state == actual.TargetUnused && b.IsAccepted) {
 			return Problem{}, false
 		}
-		isNeverReached := w.isOfOwner(pod) && !slices.Contains(b.Reached, pod.Revision)
+
+		// Until the change has shown that it leaves the load balancer alone, it is the likelier cause.
+		isNeverReached := w.isOfOwner(pod) && !slices.Contains(b.Reached, pod.Revision) && !p.record.IsUnproven
 		problem := Problem{Text: "the target of pod " + pod.Name + " on " + pod.Node + " " + describeState(state)}
 		return problem, isNeverReached && b.ShortSince.IsZero()
 	}
@@ -324,9 +330,10 @@ func (p *pass) readGroups(b Balancer, seen actual.Balancer) (Balancer, map[topol
 		ref, state := instance.Owner(), seen.Targets[instance.ID]
 		isHealthy := state == actual.TargetHealthy
 
-		// A controller may deregister a node that an operator has cordoned. But a cordon does not mend one that was failing, or an outage.
-		mayWithdraw := isServing && b.Failing[instance.ID].IsZero()
-		isWithdrawn := !isHealthy && mayWithdraw && p.Kubernetes.Nodes.ByInstance[instance.ID].IsCordonedByOthers()
+		// An operator who has cordoned a node may reboot it, and a controller may deregister it. But a cordon mends no failure.
+		node := p.Kubernetes.Nodes.ByInstance[instance.ID]
+		isFailing := !b.Failing[instance.ID].IsZero() || (state == actual.TargetUnhealthy && node.Ready)
+		isWithdrawn := !isHealthy && !isFailing && isServing && node.IsCordonedByOthers()
 
 		group := groups[ref]
 		switch {
@@ -381,8 +388,8 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 			size = min(size, p.SizeOf(ref))
 		}
 
-		// The excuse of an instance that is gone ends once the change is over, and all nodes of its group work.
-		isComplete := !p.record.IsUnproven && len(group.failing) == 0 && group.healthy == p.SizeOf(ref)
+		// The excuse of an instance that is gone ends once all nodes of its group work. If that may be luck, the change must be over too.
+		isComplete := !(b.LacksZone && p.record.IsUnproven) && len(group.failing) == 0 && group.healthy == p.SizeOf(ref)
 		maps.DeleteFunc(b.FailedBefore, func(_ string, of topology.Ref) bool { return of == ref && isComplete })
 		excused, _ := lists.Partition(slices.Collect(maps.Values(b.FailedBefore)), func(of topology.Ref) bool { return of == ref })
 		size = max(0, size-len(excused))

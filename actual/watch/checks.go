@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -22,6 +23,9 @@ type Check struct {
 	IsLate bool `json:"late,omitempty"`
 	// IsDamaged is set from when its time is up until it passes.
 	IsDamaged bool `json:"damaged,omitempty"`
+	// RecoveredAt is when it last began to pass. IsFlapping is set if it has failed again soon after, and must now pass for a while.
+	RecoveredAt time.Time `json:"recoveredAt,omitzero"`
+	IsFlapping  bool      `json:"flapping,omitempty"`
 	// IsRemoved is set while the rules do not have it. Say one commit removes a failing check, and the next restores it.
 	IsRemoved bool `json:"removed,omitempty"`
 }
@@ -70,11 +74,21 @@ func (p *pass) readChecks() {
 
 		switch {
 		case result.State == actual.CheckPassing:
-			checks[result.Name] = Check{Source: result.Source}
+			if !check.FailingSince.IsZero() {
+				check.RecoveredAt = cmp.Or(check.RecoveredAt, p.At)
+			}
+			if end := check.RecoveredAt.Add(flapInterval); check.IsFlapping && p.At.Before(end) {
+				p.dueAt(end)
+				checks[result.Name] = check
+			} else {
+				checks[result.Name] = Check{Source: result.Source, RecoveredAt: check.RecoveredAt}
+			}
 		case result.State == actual.CheckFailing && hasPassed:
 			if check.FailingSince.IsZero() {
-				check = Check{FailingSince: p.At, Commit: p.findCause(), IsLate: !p.record.IsOpen(p.At)}
+				isFlapping := p.At.Sub(check.RecoveredAt) < flapInterval
+				check = Check{FailingSince: p.At, Commit: p.findCause(), IsLate: !p.record.IsOpen(p.At), IsFlapping: isFlapping}
 			}
+			check.RecoveredAt = time.Time{}
 			check.Source, check.Message, check.IsRemoved = result.Source, result.Message, false
 			checks[result.Name] = check
 		case result.State == actual.CheckUnknown && !p.isIgnored(id):

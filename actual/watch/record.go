@@ -132,8 +132,11 @@ func (r Record) ListReads() actual.Watched {
 		}
 		for _, id := range balancer.Workloads {
 			reads.Workloads[id] = actual.AlwaysListPods
-			reads.LocalServices = reads.LocalServices || !balancer.TargetsPods
 		}
+
+		// Say its owner gives a Service externalTrafficPolicy: Local. The nodes without its pods then fail their checks on purpose.
+		mayFollowPods := len(balancer.Workloads) > 0 || !balancer.ShortSince.IsZero()
+		reads.LocalServices = reads.LocalServices || (mayFollowPods && !balancer.TargetsPods)
 	}
 	return reads
 }

@@ -54,6 +54,11 @@ type Subject struct {
 // hasFailed reports whether what the subject lacks is more than a move. Deleting a pod or a node then mends nothing.
 func (s Subject) hasFailed() bool { return s.IsDamaged || !s.RelapsedAt.IsZero() }
 
+// isFlapping reports whether its failure continues an earlier one.
+func (s Subject) isFlapping() bool {
+	return !s.RelapsedAt.IsZero() && s.RelapsedAt.Before(s.ShortSince)
+}
+
 // A Problem says what a subject lacks.
 type Problem struct {
 	// Text is the full description, and Short the one for a commit status.
@@ -116,9 +121,14 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 		now.failing = others
 	}
 	if missing <= 0 {
-		if !s.RelapsedAt.IsZero() {
+		if !s.RelapsedAt.IsZero() && s.Problem.Missing > 0 {
 			s.RecoveredAt, s.FlappingSince = p.At, s.RelapsedAt
 		}
+		if s.IsDamaged && s.isFlapping() && p.At.Sub(s.RecoveredAt) < flapInterval {
+			s.Problem.Missing = 0
+			return s, verdict{}
+		}
+
 		fine := Subject{Best: s.Best, Proven: later(s.Proven, now.newest), isFine: true}
 		fine.RecoveredAt, fine.FlappingSince = s.RecoveredAt, s.FlappingSince
 		return fine, verdict{}

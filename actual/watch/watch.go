@@ -165,8 +165,7 @@ func (p *pass) report(id string, s Subject, judged verdict, finding condition.Co
 
 	// In a large cluster, some pod is always starting.
 	p.dueAt(judged.due)
-	isFlapping := s.hasFailed() && s.RelapsedAt.Before(s.ShortSince)
-	isBrief := finding.Is(condition.WorkloadNotRecovered) && p.At.Sub(s.ShortSince) < kube.StartupTime && !isFlapping
+	isBrief := finding.Is(condition.WorkloadNotRecovered) && p.At.Sub(s.ShortSince) < kube.StartupTime && !s.isFlapping()
 	if !isBrief {
 		p.result.Pending = append(p.result.Pending, finding)
 	}

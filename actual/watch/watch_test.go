@@ -288,6 +288,20 @@ func TestLoadBalancersOfNodes(t *testing.T) {
 			w.want(14*time.Minute, condition.RecoveryAwaited)
 			w.want(time.Minute, condition.TargetsMissing)
 		},
+		"or when its successor is": func(w *world) {
+			w.target(actual.TargetUnhealthy, "b")
+			w.replace("b", "c")
+			w.target(actual.TargetHealthy, "c")
+			w.observe(0)
+			w.target(actual.TargetUnhealthy, "c")
+			w.want(5*time.Minute, condition.TargetsMissing)
+		},
+		"a cordon does not excuse a Ready node that fails": func(w *world) {
+			w.write()
+			w.Kubernetes.Nodes.ByInstance["a"] = kube.Node{Name: "a", Instance: "a", Ready: true, PriorCordon: kube.Unschedulable}
+			w.target(actual.TargetUnhealthy, "a")
+			w.want(5*time.Minute, condition.TargetsMissing)
+		},
 		"what a surge adds is not its best": func(w *world) {
 			w.target(actual.TargetUnused, "b")
 			w.replace("b", "c")
@@ -575,8 +589,15 @@ func TestLoadBalancersOfPods(t *testing.T) {
 			w.target(actual.TargetUnhealthy, "a", "b")
 			w.want(time.Minute, condition.TargetsMissing)
 		},
-		"one that it has never reached is its owner's": func(w *world) {
+		"so must one that is deployed before the success": func(w *world) {
 			w.write()
+			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
+			w.target(actual.TargetUnhealthy, "a", "b")
+			w.want(time.Minute, condition.TargetsMissing)
+		},
+		"a later one that it has never reached is its owner's": func(w *world) {
+			w.write()
+			w.succeed(2 * time.Minute)
 			w.Kubernetes.Pods[0].Revision, w.Kubernetes.Pods[1].Revision = "2", "2"
 			w.target(actual.TargetUnhealthy, "a", "b")
 			w.want(20*time.Minute, "")
@@ -657,6 +678,17 @@ func TestLoadBalancersOfPods(t *testing.T) {
 			w.target(actual.TargetUnhealthy, "a", "b")
 			w.target(actual.TargetHealthy, "c")
 			w.Balancers, w.WatchedBalancers, w.HasAllBalancers = nil, w.Balancers, false
+			w.want(20*time.Minute, "")
+		},
+		"its Service becomes local": func(w *world) {
+			local := w.Kubernetes.LocalServices
+			w.Kubernetes.LocalServices, w.Kubernetes.Pods[1].Node = nil, "a"
+			w.write()
+			w.succeed(2 * time.Minute)
+			w.target(actual.TargetUnhealthy, "b")
+			if w.observe(0); w.record.ListReads().LocalServices {
+				w.Kubernetes.LocalServices = local
+			}
 			w.want(20*time.Minute, "")
 		},
 		"fewer replicas are no loss": func(w *world) {
@@ -826,6 +858,21 @@ func TestWorkloads(t *testing.T) {
 			}
 			w.setPods("c", false)
 			w.want(0, condition.WorkloadNotRecovered)
+			w.setPods("c", true)
+			w.want(90*time.Second, condition.WorkloadNotRecovered)
+			w.want(30*time.Second, "")
+		},
+		"scaling a crashing pod away and back mends nothing": func(w *world) {
+			w.replace("a", "c")
+			w.succeed(6 * time.Minute)
+			w.setPods("c", false)
+			w.observe(5 * time.Minute)
+			w.Kubernetes.Replicas[shop], w.Kubernetes.Pods = 1, w.Kubernetes.Pods[:1]
+			w.want(5*time.Minute, "")
+			w.Kubernetes.Replicas[shop] = 2
+			w.addPod("c")
+			w.setPods("c", false)
+			w.want(15*time.Minute, condition.WorkloadNotRecovered)
 		},
 		"scaling to zero and back mends nothing": func(w *world) {
 			w.replace("a", "c")
@@ -1081,6 +1128,17 @@ func TestChecks(t *testing.T) {
 			w.want(time.Minute, "")
 			set(w, actual.CheckFailing)
 			w.want(0, condition.Degraded)
+		},
+		"once it has flapped, it must pass for two minutes": func(w *world) {
+			w.write()
+			w.succeed(time.Minute)
+			for _, whilePassing := range []condition.MessageID{"", condition.Degraded, condition.Degraded} {
+				set(w, actual.CheckFailing)
+				w.want(time.Minute, condition.Degraded)
+				set(w, actual.CheckPassing)
+				w.want(30*time.Second, whilePassing)
+			}
+			w.want(90*time.Second, "")
 		},
 		"after the hour it fails no commit": func(w *world) {
 			w.write()

@@ -290,11 +290,11 @@ func (p *pass) judgeWorkload(id string, w Workload, hasSurge bool) (Workload, ve
 	return w, judged
 }
 
-// findBest returns the best of a workload that has and wants so many pods now. Scaling to zero and back is a way to restart it, and so
-// lowers nothing.
+// findBest returns the best of a workload that has and wants so many pods now. Scaling down and back is a way to restart it. So that
+// lowers nothing if no pod is left, or if its pods have failed.
 func (w Workload) findBest(ready, wanted int) int {
-	if wanted == 0 {
-		return w.Best
+	if wanted == 0 || !w.RelapsedAt.IsZero() || !w.FlappingSince.IsZero() {
+		return max(w.Best, min(ready, wanted))
 	}
 	return min(max(w.Best, ready), wanted)
 }
