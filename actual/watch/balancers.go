@@ -411,11 +411,13 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 
 func (p *pass) describeTarget(instance topology.Instance, state actual.TargetState) unit {
 	nodes := p.Kubernetes.Nodes
-	isUp := nodes.ByInstance[instance.ID].Ready || !nodes.HasAccess || instance.Role == topology.Bastion
+	node := nodes.ByInstance[instance.ID]
+	isUp := node.Ready || !nodes.HasAccess || instance.Role == topology.Bastion
 	return unit{
 		name:      instance.ID,
 		created:   instance.Launched,
 		isInPlace: isUp && instance.State == "running",
+		isBroken:  state == actual.TargetUnhealthy && node.Ready && p.At.Sub(later(node.Since, instance.Launched)) > relapseLimit,
 		problem:   Problem{Text: "instance " + instance.ID + " " + describeState(state)},
 	}
 }

@@ -39,7 +39,7 @@ type Subject struct {
 	Commit string `json:"commit,omitempty"`
 	// HasRelapsed is set once it has lacked something that had worked, and that no move explains.
 	HasRelapsed bool `json:"relapsed,omitempty"`
-	// RelapsedAt is set once that has lasted or a pod crashes, and until it gains something back. Replacing what fails does not end it.
+	// RelapsedAt is set once that has lasted or a new unit is broken, and until it gains something back. Replacing what fails does not end it.
 	RelapsedAt time.Time `json:"relapsedAt,omitzero"`
 	// RecoveredAt is when such a failure last ended, and FlappingSince its RelapsedAt. One that soon follows continues it.
 	RecoveredAt   time.Time `json:"recoveredAt,omitzero"`
@@ -80,9 +80,11 @@ type unit struct {
 	created time.Time
 	// isInPlace is set if its node is Ready and stays, so that no move explains the failure.
 	isInPlace bool
-	// isCrashing is set for a pod in a crash loop, and isBetweenCrashes instead while it is ready.
-	isCrashing, isBetweenCrashes bool
-	problem                      Problem
+	// isBroken is set for a pod in a crash loop, and for a target that still fails its checks minutes after its node became Ready.
+	isBroken bool
+	// isBetweenCrashes is set for a pod in a crash loop while it is ready.
+	isBetweenCrashes bool
+	problem          Problem
 }
 
 // A reading is the state of a subject in one observation.
@@ -155,7 +157,7 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 		switch {
 		case !hasRelapsed(each):
 			moving++
-			if !each.isCrashing {
+			if !each.isBroken {
 				starting++
 			}
 		case now.working == 0:
@@ -181,7 +183,8 @@ func (p *pass) judge(s Subject, now reading) (Subject, verdict) {
 		s.RelapsedAt = s.FlappingSince
 	}
 	if missing > starting && (s.HasRelapsed || starting < moving) && p.At.Sub(s.ShortSince) >= outageLimit {
-		s.RelapsedAt = cmp.Or(s.RelapsedAt, p.At)
+		// Its time has run since it fell short. If that was a long series of moves, it still has that of a relapse.
+		s.RelapsedAt = cmp.Or(s.RelapsedAt, later(s.ShortSince, p.At.Add(min(0, relapseLimit-p.Limit))))
 	}
 	if end := s.RelapsedAt.Add(p.Limit); !s.RelapsedAt.IsZero() && end.Before(due) {
 		due = end

@@ -466,6 +466,13 @@ func TestLoadBalancersOfNodes(t *testing.T) {
 			}
 			w.want(4*time.Minute, condition.TargetsMissing)
 		},
+		"a surge that is still starting hides no new target that keeps failing": func(w *world) {
+			w.replace("b", "c")
+			w.target(actual.TargetUnhealthy, "c")
+			w.want(10*time.Minute, condition.RecoveryAwaited)
+			w.launch(web, "new", "surge")
+			w.want(5*time.Minute, condition.TargetsMissing)
+		},
 		"a later commit has time to mend it": func(w *world) {
 			w.write()
 			w.target(actual.TargetUnhealthy, "a", "b")
@@ -835,10 +842,19 @@ func TestWorkloads(t *testing.T) {
 			w.Kubernetes.Pods = w.Kubernetes.Pods[:1]
 			w.addPod("c")
 			w.setPods("c", false)
-			w.want(12*time.Minute, condition.RecoveryAwaited)
+			w.want(11*time.Minute, condition.RecoveryAwaited)
 			w.want(time.Minute, condition.WorkloadNotRecovered)
 		},
-		"nor does a second drain give a crashing pod more time": func(w *world) {
+		"a successor that crashes has what is left of the time of its move": func(w *world) {
+			w.replace("a", "c")
+			w.setPods("c", false)
+			w.observe(6 * time.Minute)
+			w.Kubernetes.Pods = w.Kubernetes.Pods[:1]
+			w.addPod("c").Restarting = true
+			w.setPods("c", false)
+			w.want(9*time.Minute, condition.WorkloadNotRecovered)
+		},
+		"a second drain gives a crashing pod no more time": func(w *world) {
 			w.replace("a", "c")
 			w.setPods("c", false)
 			w.Kubernetes.Pods[1].Restarting = true

@@ -382,7 +382,7 @@ func (x podIndex) describeUnit(pod kube.Pod, problem Problem) unit {
 		name:             pod.Name,
 		created:          pod.Created,
 		isInPlace:        node.Ready && !node.Deleting && node.Draining.IsZero(),
-		isCrashing:       !pod.Ready && pod.IsCrashing(),
+		isBroken:         !pod.Ready && pod.IsCrashing(),
 		isBetweenCrashes: pod.Ready && pod.Restarting,
 		problem:          problem,
 	}
