@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 )
 
@@ -114,10 +115,16 @@ func (b *Baseline) endExcuses(cluster health.Cluster, failures []health.Failure,
 	}
 
 	// A new pod in a crash loop has no restarts yet, and may be ready for a moment.
-	for _, pod := range cluster.Pods {
-		if !pod.Ready || pod.IsCrashing() || now.Sub(pod.Created) < kube.StartupTime {
-			continue
-		}
+	working, others := lists.Partition(cluster.Pods, func(pod kube.Pod) bool {
+		return pod.Ready && !pod.IsCrashing() && now.Sub(pod.Created) >= kube.StartupTime
+	})
+
+	// Say a workload's broken pod is lost with its node. Until the successor has started nothing fails, but nothing has recovered.
+	for _, pod := range others {
+		isFailing[pod.Workload] = true
+	}
+
+	for _, pod := range working {
 		for _, key := range baselineKeys(pod, ready[pod.Node]) {
 			delete(b.Failing, key)
 		}

@@ -55,3 +55,19 @@ func TestTheSuccessorOfACrashingPodMustLastToEndItsExcuse(t *testing.T) {
 	r.reconcile(20)
 	r.wantWait(groupA, "i-a1", "")
 }
+
+func TestAnExcuseOutlastsTheMoveOfTheBrokenPod(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("dns-1", "i-a2", true)
+	r.deploy("dns-2", "i-b1", true)
+	pods := r.in.Kubernetes.Pods
+	broken := &pods[len(pods)-1]
+	broken.Ready, broken.Problem, broken.State = false, "is not ready", crashLoop
+	r.reconcile(1)
+
+	broken.Problem, broken.State, broken.Terminating = "", "", true
+	r.reconcile(1)
+	broken.Problem, broken.State, broken.Terminating = "is not ready", crashLoop, false
+	r.reconcile(20)
+	r.wantWait(groupA, "i-a1", "")
+}

@@ -234,7 +234,7 @@ var aims = []aim{
 		opener:  regexp.MustCompile(`(type|image|kubelet|leaky-app)=(nodes|workers)`),
 		trait:   "slow-start",
 		moments: []string{"eviction"},
-		events:  []string{"1 type=spot 10", "1 type=batch 10", "1 type=db 10", "1 kubelet=nodes 10", "1 add-tag=nodes 10", "1 kill 10"},
+		events:  []string{"1 type=spot 10", "1 type=batch 10", "1 kubelet=batch 10", "1 kubelet=nodes 10", "1 add-tag=nodes 10", "1 kill 10"},
 		weight:  8,
 	},
 	{ // The owner breaks the application, or needs less of it, during a rollout or soon after.
