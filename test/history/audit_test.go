@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -74,6 +75,9 @@ func (w *world) readTrail() audit.Trail {
 	archive, err := gitrepo.OpenArchive(w.repository.Dir)
 	w.must(err)
 	notes, err := archive.Notes(audit.Ref)
+	if errors.Is(err, gitrepo.ErrNoNotes) {
+		return audit.Trail{HasCommit: archive.HasCommit} // the test of losses deletes them
+	}
 	w.must(err)
 	trail, err := audit.Load(notes)
 	w.must(err)

@@ -221,9 +221,12 @@ func (s lossState) playLosses(t *testing.T, isSelected func(loss) bool, count *l
 			t.Run(l.String(), func(t *testing.T) {
 				t.Parallel()
 				count.played.Add(1)
-				if s.judge(t, l, control); t.Failed() {
-					count.failed.Add(1)
-				}
+				t.Cleanup(func() {
+					if t.Failed() {
+						count.failed.Add(1)
+					}
+				})
+				s.judge(t, l, control)
 			})
 		}
 	}

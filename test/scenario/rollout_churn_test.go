@@ -229,7 +229,9 @@ func (c *churn) recordLostWorkloads() {
 // isAboutLostWorkload reports whether an event is a true alarm, or its end.
 func (c *churn) isAboutLostWorkload(event status.Event) bool {
 	for workload, at := range c.lostAt {
-		if time.Since(at) < 15*time.Minute && strings.Contains(event.Cause, "default/"+workload+" has 0 of") {
+		isDown := strings.Contains(event.Cause, "default/"+workload+" has 0 of") ||
+			strings.Contains(event.Cause, "2 of 2 pods are not ready: system pod default/"+workload+"-")
+		if time.Since(at) < 15*time.Minute && isDown {
 			return true
 		}
 	}
