@@ -154,6 +154,7 @@ func TestChurnHidesNoBadTemplate(t *testing.T) {
 				b.commitType(typeBadApp)
 				b.runUntil(time.Hour, func() bool { return b.status.Operation.Halted || b.isRolled() })
 
+				saveTrace(t, "churn-"+name, nil, outcome{trace: strings.Join(b.trace, "\n")})
 				t.Logf("%d nodes were drained: %s", len(b.drained), b.status.SyncReason())
 				if most := 1 + c.batches*size.surge; len(b.drained) > most {
 					t.Errorf("%d nodes were drained, want at most %d", len(b.drained), most)
