@@ -256,7 +256,7 @@ var importRules = map[string]importRule{
 			"actual", "actual/health", "apply/action", "apply/admission", "apply/availability", "apply/disruption", "apply/eviction",
 			"apply/input", "apply/order", "apply/pace", "apply/quorum", "diff", "diff/addons", "diff/revision", "internal/awscall",
 			"internal/condition", "internal/confirm", "internal/groupstatus", "internal/karpenter", "internal/kube",
-			"internal/printable", "internal/topology",
+			"internal/lists", "internal/printable", "internal/topology",
 		},
 		operationReason,
 	},
