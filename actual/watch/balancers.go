@@ -37,7 +37,8 @@ type Balancer struct {
 	// successor may fail in the same way.
 	FailedBefore map[string]topology.Ref `json:"failedBefore,omitempty"`
 
-	// LacksZone is set if one of those was in a zone that it lacks. A successor is then healthy only by the luck of its zone.
+	// LacksZone is set if a target was in a zone that the load balancer lacks when the watch began. A successor is then healthy
+	// only if it happens to get another zone.
 	LacksZone bool `json:"lacksZone,omitempty"`
 
 	// IsUnread is set if it could not be read before the first write. Nothing is excused then.
@@ -333,7 +334,8 @@ func (p *pass) readGroups(b Balancer, seen actual.Balancer) (Balancer, map[topol
 		// An operator who has cordoned a node may reboot it, and a controller may deregister it. But a cordon mends no failure.
 		node := p.Kubernetes.Nodes.ByInstance[instance.ID]
 		isFailing := !b.Failing[instance.ID].IsZero() || (state == actual.TargetUnhealthy && node.Ready)
-		isWithdrawn := !isHealthy && !isFailing && isServing && node.IsCordonedByOthers()
+		mayBeAway := node.IsCordonedByOthers() && !isFailing
+		isWithdrawn := mayBeAway && !isHealthy && isServing
 
 		group := groups[ref]
 		switch {
@@ -389,8 +391,11 @@ func (p *pass) readNodes(b Balancer, seen actual.Balancer) (Balancer, reading) {
 		}
 
 		// The excuse of an instance that is gone ends once all nodes of its group work. If that may be luck, the change must be over too.
-		isComplete := !(b.LacksZone && p.record.IsUnproven) && len(group.failing) == 0 && group.healthy == p.SizeOf(ref)
-		maps.DeleteFunc(b.FailedBefore, func(_ string, of topology.Ref) bool { return of == ref && isComplete })
+		isComplete := len(group.failing) == 0 && group.healthy == p.SizeOf(ref)
+		mayBeLuck := b.LacksZone && p.record.IsUnproven
+		if isComplete && !mayBeLuck {
+			maps.DeleteFunc(b.FailedBefore, func(_ string, of topology.Ref) bool { return of == ref })
+		}
 		excused, _ := lists.Partition(slices.Collect(maps.Values(b.FailedBefore)), func(of topology.Ref) bool { return of == ref })
 		size = max(0, size-len(excused))
 

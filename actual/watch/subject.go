@@ -39,7 +39,8 @@ type Subject struct {
 	Commit string `json:"commit,omitempty"`
 	// HasRelapsed is set once it has lacked something that had worked, and that no move explains.
 	HasRelapsed bool `json:"relapsed,omitempty"`
-	// RelapsedAt is set once that has lasted or a new unit is broken, and until it gains something back. Replacing what fails does not end it.
+	// RelapsedAt is when the time to recover began, if that has lasted or a new pod or target is broken. It is cleared when the subject
+	// gains something back, and not when what fails is replaced.
 	RelapsedAt time.Time `json:"relapsedAt,omitzero"`
 	// RecoveredAt is when such a failure last ended, and FlappingSince its RelapsedAt. One that soon follows continues it.
 	RecoveredAt   time.Time `json:"recoveredAt,omitzero"`

@@ -121,7 +121,10 @@ func (b *Baseline) endExcuses(cluster health.Cluster, failures []health.Failure,
 
 	// Say a workload's broken pod is lost with its node. Until the successor has started nothing fails, but nothing has recovered.
 	for _, pod := range others {
-		isFailing[pod.Workload] = true
+		hasEnded := !pod.Ready && pod.Problem == "" && !pod.Terminating // it may stay in the list for days
+		if !hasEnded {
+			isFailing[pod.Workload] = true
+		}
 	}
 
 	for _, pod := range working {

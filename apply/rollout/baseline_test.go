@@ -71,3 +71,22 @@ func TestAnExcuseOutlastsTheMoveOfTheBrokenPod(t *testing.T) {
 	r.reconcile(20)
 	r.wantWait(groupA, "i-a1", "")
 }
+
+func TestAPodThatHasEndedKeepsNoExcuse(t *testing.T) {
+	r := newRollout(t)
+	r.plan.touchesAll = true
+	r.deploy("dns-1", "i-a2", true)
+	r.deploy("dns-2", "i-b1", true)
+	r.deploy("dns-3", "i-b2", true)
+	pods := r.in.Kubernetes.Pods
+	ended, broken := &pods[len(pods)-2], &pods[len(pods)-1]
+	ended.Ready = false
+	broken.Ready, broken.Problem, broken.State = false, "is not ready", crashLoop
+	r.reconcile(1)
+
+	broken.Ready, broken.Problem, broken.State = true, "", ""
+	r.reconcile(1)
+	broken.Ready, broken.Problem, broken.State = false, "is not ready", crashLoop
+	r.reconcile(20)
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+}
