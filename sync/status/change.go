@@ -22,6 +22,10 @@ type Change struct {
 	OnlyRemoves bool
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
+	// Waiting has the commits whose edits wait while the plan applies those of others, oldest first. The plan lacks their edits.
+	Waiting []string
+	// AdmittedDone is set if all edits but those of Waiting are applied and have passed their checks.
+	AdmittedDone bool
 
 	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
 	Running map[string]bool
