@@ -39,7 +39,7 @@ func (p *planRun) listPendingInstances(ctx context.Context, report Report) []con
 
 // finishRollout adds the validation of the rollout to the report, and records its end if nothing is left to do or wait for.
 func (e *executor) finishRollout(ctx context.Context, report Report) Report {
-	applied := e.in.Mode.AppliesPlan() && e.in.Plan.Empty()
+	applied := e.in.Mode.AppliesPlan() && e.in.Plan.Empty() && e.in.Whole == nil
 	if applied && !e.in.Halt().IsSet() {
 		isReported := func(c condition.Condition) bool {
 			return c.Is(condition.GroupShort) && slices.ContainsFunc(report.NotReady, c.IsSame)

@@ -84,7 +84,7 @@ func (t *term) reconcile(ctx context.Context, turn fleet.Turn) {
 			}
 
 			result = t.runUnderLease(ctx, req)
-			if result.AppliesManifests() {
+			if result.AppliesManifests() && !result.AppliesPart() {
 				t.logUnsavedClaims(t.claims.RecordAccepted(job.Cluster))
 			}
 		}

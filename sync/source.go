@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
@@ -59,6 +60,17 @@ func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 // IsInHistory asks the mirror.
 func (s gitSource) IsInHistory(commit, older string) bool {
 	return s.term.branch.IsInHistory(commit, older)
+}
+
+// ListCommits asks the mirror and the Git host.
+func (s gitSource) ListCommits(ctx context.Context, base, head string) edits.History {
+	return s.term.branch.ListCommits(ctx, authorization.CommitQuery{
+		Cluster:    s.cluster.Name,
+		Base:       base,
+		Head:       head,
+		Paths:      s.term.fleet.ListPaths(s.cluster.Name),
+		StateStore: s.term.promotion.CurrentRulebook().Rules.StateStore,
+	})
 }
 
 // FindRoot asks the mirror.

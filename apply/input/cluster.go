@@ -35,6 +35,9 @@ type Cluster struct {
 	// Target is what the operations work towards. Proposed is the target of the manifests, in every mode.
 	Target
 	Proposed Target
+	// Whole is set if Target leaves out unfinished work of the manifests, which goes on waiting. It has that too, so that its groups keep
+	// the marks of their rollout.
+	Whole *Target
 	// Committed is what the manifests ask for. Unlike a target, it has not adopted the drift that is only reported.
 	Committed topology.Topology
 	// Unplanned is set if the manifests could not be compared with AWS.

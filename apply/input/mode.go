@@ -37,6 +37,9 @@ func (in Cluster) WithMode(mode Mode) Cluster {
 	}
 
 	in.Proposed = in.Target
+	if in.Whole != nil {
+		in.Proposed = *in.Whole
+	}
 	if mode == ModeFinishInFlight {
 		in.Target = in.inFlightTarget()
 	}

@@ -58,6 +58,14 @@ var (
 		explanation: "The change waits, because a cluster in an earlier environment has been unhealthy since it got the change.",
 	})
 
+	EarlierUnwell = CodeOtherClusterUnhealthy.define("EarlierUnwell", message{
+		actor:  Operator,
+		text:   "{order}{cluster} is not healthy{why}",
+		remedy: "repair {cluster}, or commit a fix",
+		explanation: "A cluster in an earlier environment is unhealthy, halted or stopped. The cause may be something that this cluster has " +
+			"too, so no edit is applied here until it has recovered.",
+	})
+
 	ClustersStuck = CodeOtherClusterUnhealthy.define("ClustersStuck", message{
 		actor:  Operator,
 		text:   "quorate.yaml allows {most} at a time, and work is stuck on {busy}",
@@ -151,5 +159,26 @@ var (
 		actor:       Service,
 		text:        "{how}; the next opens at {next}",
 		explanation: "Changes start only during the maintenance windows that quorate.yaml sets.",
+	})
+)
+
+// The code EditsWait, and its messages.
+var (
+	CodeEditsWait = defineCode("EditsWait", "An override releases the edits of one merge, and those of others go on waiting.")
+
+	OverridesOffered = CodeEditsWait.define("OverridesOffered", message{
+		actor: Service,
+		text:  "an override releases only its own merge: {offers}; {all} releases all that waits",
+		explanation: "Several changes wait. Add the ID of the urgent one to quorate.dev/confirm, and the others go on waiting. The last ID " +
+			"starts the whole plan, with every merged change, an interrupted rollout, and corrections of drift.",
+	})
+
+	OverrideNotEnough = CodeEditsWait.define("OverrideNotEnough", message{
+		actor:  Author,
+		text:   "the merge that {id} releases cannot be applied alone: {why}; {do}",
+		remedy: "revert {others}, or release all that waits with quorate.dev/confirm: {all}",
+		reason: "the urgent change cannot be applied alone",
+		explanation: "An override applies only the edits of one merge. Here that is not possible, for example because an earlier commit " +
+			"edits the same field, or adds the group that this one edits. Quorate does not start the other changes unasked.",
 	})
 )

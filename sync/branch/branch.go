@@ -56,6 +56,8 @@ type Branch struct {
 	// descendants has, for the commits that [Branch.IsInHistory] has found, the last head that had them. notInHistory has, for those
 	// that it has not found, the head that lacked them.
 	descendants, notInHistory sync.Map
+	// listed has the last answer of [Branch.ListCommits], by cluster.
+	listed sync.Map
 	// idlePollTook is the duration of the last poll that found no new commit. gaveUpAt is when [Branch.AskForHead] last gave up.
 	idlePollTook atomic.Int64
 	gaveUpAt     atomic.Pointer[time.Time]

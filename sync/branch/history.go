@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/quorate/quorate/sync/branch/authorization"
+	"github.com/quorate/quorate/sync/rules/edits"
 )
 
 // IsInHistory reports whether older is commit or one of its ancestors. An error of the mirror counts as a force push, which only makes
@@ -89,4 +92,34 @@ func (b *Branch) FindRoot(commit string) string {
 	b.descendants.Store(root, commit)
 	b.root.Store(&root)
 	return root
+}
+
+// listedCommits is an answer of [Branch.ListCommits]. retryAt is zero unless it is incomplete.
+type listedCommits struct {
+	base, head string
+	history    edits.History
+	retryAt    time.Time
+}
+
+// ListCommits returns how a cluster's manifests got from one commit to a later one, or zero if that is unknown. Every reconcile of a
+// cluster that waits asks this, so the answer is kept.
+func (b *Branch) ListCommits(ctx context.Context, query authorization.CommitQuery) edits.History {
+	if b.approvals == nil || query.Base == "" {
+		return edits.History{}
+	}
+
+	stored, _ := b.listed.Load(query.Cluster)
+	last, _ := stored.(listedCommits)
+	if last.base == query.Base && last.head == query.Head && (last.retryAt.IsZero() || time.Now().Before(last.retryAt)) {
+		return last.history
+	}
+
+	history, err := b.approvals.ListCommits(ctx, query)
+	next := listedCommits{base: query.Base, head: query.Head, history: history}
+	if err != nil {
+		b.cfg.Log.Warn("cannot tell the waiting merges apart", "cluster", query.Cluster, "error", err)
+		next.retryAt = time.Now().Add(time.Minute)
+	}
+	b.listed.Store(query.Cluster, next)
+	return history
 }

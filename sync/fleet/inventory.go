@@ -70,7 +70,7 @@ func (f *Fleet) RecordAccepted(job Job, result reconcile.Result) {
 	entry, listed := f.inventory[name]
 	inFlight := result.Status.Operation.InFlight
 	hasValidManifests := job.Skip == nil && f.clusters[name] == job.managed
-	accepted := result.Mode != "" && !result.Blocker.IsSet()
+	accepted := result.Mode != "" && !result.Blocker.IsSet() && !result.AppliesPart()
 	observed := result.Report.ControlPlane != nil
 	isFirstEntry := !listed && (result.Err == nil || observed)
 

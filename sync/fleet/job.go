@@ -78,3 +78,15 @@ func (j Job) HasHeadManifests() bool { return j.Skip == nil && !j.Hold.Reason.Is
 func (j Job) Moves() bool {
 	return j.Skip == nil && j.Accepted.ConfigBase != "" && j.Accepted != leader.LocationOf(j.Cluster)
 }
+
+// ListPaths returns the files and folders that a cluster's manifests are read from at the head.
+func (f *Fleet) ListPaths(cluster string) []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	managed := f.clusters[cluster]
+	if managed == nil {
+		return nil
+	}
+	return append([]string{managed.unit}, f.head.Units[managed.unit].Inputs...)
+}

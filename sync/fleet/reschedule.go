@@ -46,6 +46,11 @@ func (f *Fleet) Reschedule(job Job, result reconcile.Result) {
 		timers.RequeueNoLaterThan(name, due)
 	}
 
+	// A part that is idle must not keep the edits behind it waiting beyond their time.
+	if !result.Due.IsZero() {
+		timers.RequeueNoLaterThan(name, result.Due)
+	}
+
 	// No poll has made this wait, so none would end it.
 	if result.Blocker.Is(condition.ApprovalsUnchecked) && !job.Hold.Reason.IsSet() {
 		timers.RequeueSoon(name)

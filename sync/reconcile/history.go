@@ -79,7 +79,7 @@ func (run reconcileRun) nextServiceRevision(last desired.Revision, branch lineag
 		return last
 	}
 
-	next := desired.Revision{Commit: run.Commit, Digest: run.Cluster.Digest}
+	next := desired.Revision{Commit: run.Commit, Digest: run.head.Digest}
 	isSame := last.Digest == next.Digest
 	switch {
 	case branch == continued && isSame:

@@ -12,13 +12,20 @@ import (
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/state/lease"
 )
 
-// plan compares the manifests with AWS, and checks whether the plan has its confirmations and the rules allow it. A panic becomes
-// the result's error.
-func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Checks) (run reconcileRun, result Result) {
+// plan plans the head or, if that must wait, the first part of it that may go ahead. It returns the run for those manifests. A panic
+// becomes the result's error.
+func (r *Reconciler) plan(ctx context.Context, req Request, checks *planChecks) (run reconcileRun, result Result) {
 	defer condition.Recover(&result.Err)
+	defer func() {
+		if result.isPlanned {
+			r.cfg.OnPlan(result.Planned)
+		}
+	}()
 
 	run = reconcileRun{Request: req, cfg: r.cfg}
 	if req.Skip != nil {
@@ -27,50 +34,116 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 	if r.cfg.PlanOnly {
 		run.Cluster.Policy.Drift = desired.DriftPolicy(desired.ReportDrift)
 	}
+	run.head = run.Cluster
 
 	if err := run.connect(ctx); err != nil {
 		return run, Result{Err: err}
 	}
+	if err := run.loadAdmitted(ctx); err != nil {
+		return run, Result{Err: err}
+	}
 
+	// The head comes first, unless a part is at work and the rules are known to hold back the rest.
+	rest := run.findRestWait()
+	isHeadPlanned := rest == nil
+	if isHeadPlanned {
+		result = r.planManifests(ctx, run, checks)
+		if rest = run.findHeadWait(result); rest == nil {
+			return run, result
+		}
+		run.admitted = result.admitted
+	}
+
+	// Take the first part that the rules allow.
+	queue := edits.NewQueue(run.admitted, run.head, run.Source.ListCommits(ctx, run.admitted.Base, run.Commit))
+	release := releaseFailure{obstacle: queue.FindObstacle()}
+	for _, part := range queue.Admit() {
+		partRun, isWorthAPlan := run.forPart(part, result)
+		if !isWorthAPlan {
+			continue
+		}
+		if err := partRun.connect(ctx); err != nil {
+			return run, Result{Err: err}
+		}
+
+		tried := r.planManifests(ctx, partRun, checks)
+		if tried.Err != nil {
+			return run, Result{Err: tried.Err, growth: tried.growth, growthIDs: tried.growthIDs}
+		}
+
+		// With unfinished work left out, an empty plan would pass for the end of that work.
+		if tried.Planned.WithholdsWork() && tried.Planned.Plan.Empty() && part.Kind != edits.Released {
+			run.admitted.Override = edits.Override{}
+			if err := run.planner.Store.SaveAdmitted(ctx, run.head, run.admitted); err != nil {
+				return run, Result{Err: fmt.Errorf("record that the override has ended: %w", err)}
+			}
+			result.admitted = run.admitted
+			continue
+		}
+
+		isIdle := part.Kind == edits.Admitted && run.admitted.IsDone && tried.Planned.Plan.Empty()
+		if !findBlocker(tried).IsSet() && !isIdle {
+			partRun.override = tried.override
+			return partRun, tried.asPart(part, queue, *rest)
+		}
+		if part.Kind == edits.Released {
+			release = describeReleaseFailure(part, tried)
+		}
+	}
+
+	if !isHeadPlanned {
+		result = r.planManifests(ctx, run, checks)
+	}
+	return run, result.withOffers(queue, release)
+}
+
+// planManifests compares the run's manifests with AWS, and checks whether the plan has its confirmations and the rules allow it.
+func (r *Reconciler) planManifests(ctx context.Context, run reconcileRun, checks *planChecks) (result Result) {
 	planned, err := run.planWithImageUpdates(ctx, planning.Options{
 		Drift:      run.tracker,
 		PlanOnly:   r.cfg.PlanOnly,
-		QuorumSeen: r.etcd.LastQuorum(req.Cluster),
-		Checks:     checks,
+		QuorumSeen: r.etcd.LastQuorum(run.head),
+		Checks:     checks.resultsFor(run.Cluster),
 	})
 	if format.IsDamaged(err) || (err != nil && apply.ReasonOf(err).Is(condition.TagDamaged)) {
 		growth, ids := run.findGrowthDespiteDamage(ctx)
-		return run, Result{Err: err, growth: growth, growthIDs: ids}
+		return Result{Err: err, growth: growth, growthIDs: ids}
 	}
 	if err != nil {
-		return run, Result{Err: err}
+		return Result{Err: err}
 	}
-	result.Planned = planned
+	result.Planned, result.isPlanned = planned, true
+	result.admitted = run.admitted.For(planned.Accepted)
 	run.copyPause(ctx, planned.Pauses)
-	r.cfg.OnPlan(planned)
 
 	if !run.mayWrite() {
 		result.Verdict = planOnlyVerdict(planned)
-		return run, result
+		return result
 	}
 
 	if result.lineage, result.Err = run.findLineage(ctx, planned.Accepted.Service); result.Err != nil {
-		return run, result
+		return result
 	}
 
 	// Not even more workers are taken from another history.
 	if result.lineage == unrelated {
 		if result.Verdict = run.checkHistory(planned, unrelated); result.Verdict != nil {
-			return run, result
+			return result
 		}
 	}
-	if req.Hold.IsSet() {
+	if run.Hold.IsSet() {
 		result.Verdict, result.growth = run.hold(planned)
-		return run, result
+		return result
 	}
 
+	if why := run.limitToPart(&result); why.IsSet() {
+		result.Verdict = &rules.Verdict{Answer: rules.Refuse, Reason: why}
+		return result
+	}
+	planned, run.override = result.Planned, result.override
+
 	// The rules count a cluster as busy once they allow its plan, so they are asked last.
-	result.Verdict = requireConfirmation(req.Source, planned)
+	result.Verdict = requireConfirmation(run.Source, planned)
 	if result.Verdict == nil {
 		result.Verdict = run.checkHistory(planned, result.lineage)
 	}
@@ -84,7 +157,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 	if findBlocker(result).IsSet() || result.postponed.IsSet() {
 		result.outlook = run.forecast(planned)
 	}
-	return run, result
+	return result
 }
 
 // connect creates the planner and the drift tracker, and the applier if the reconcile may write.
@@ -165,7 +238,17 @@ type planChecks struct {
 	commit, digest string
 	lease          *lease.Lease
 
+	// results are for the manifests with the digest planned, which may be a part of the head.
+	planned string
 	results planning.Checks
+}
+
+// resultsFor returns the results for some manifests, which are empty if the last plan was of others.
+func (c *planChecks) resultsFor(manifests desired.Cluster) *planning.Checks {
+	if c.planned != manifests.Digest {
+		c.planned, c.results = manifests.Digest, planning.Checks{}
+	}
+	return &c.results
 }
 
 // takeChecks returns the checks of the plan in progress. They are empty if the commit, the manifests or the lease have changed.

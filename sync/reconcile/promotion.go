@@ -15,7 +15,12 @@ import (
 // PromotionOutcome converts a reconcile result into the record from which the rules decide whether the commit may move on to later
 // environments, such as from staging to production.
 func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome {
+	result = result.withoutRest()
 	planned := result.Planned
+	head := cluster
+	if result.part != nil && !result.postponed.IsSet() {
+		cluster = *result.part
+	}
 
 	// During a restore of etcd, the plan lacks the changes that must wait for it. Later environments wait for those too.
 	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive() || isRotating(planned)
@@ -28,9 +33,9 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 
 	outcome := promotion.Outcome{
 		Cluster:         cluster.Name,
-		Digest:          cluster.SpecDigest,
+		Digest:          head.SpecDigest,
 		Done:            isDone,
-		Applied:         (isDone || wasApplied(planned)) && !planned.Rotation.IsOwed,
+		Applied:         (isDone || wasApplied(planned)) && !planned.Rotation.IsOwed && !planned.WithholdsWork(),
 		NeededSlot:      rules.SlotFor(planned.Plan),
 		Begun:           hasBegun(planned, cluster),
 		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.WithoutRoutes().NeedsAttention()),
@@ -42,6 +47,14 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		NeedsPerson:     needsPerson(result),
 		UnhealthyReason: problem.Cause(),
 		Transient:       isTransient,
+		Stopped:         result.Status.Reconcile.Stopped,
+		AwaitsPerson:    result.Status.Sync == status.Blocked || result.Status.Sync == status.Paused,
+	}
+	if cluster.SpecDigest != head.SpecDigest {
+		outcome.Part = &cluster
+	}
+	if result.admitted.IsKnown() {
+		outcome.Edits = &promotion.EditLog{Pending: result.admitted.ListUnapplied(head), Edited: result.admitted.Edited}
 	}
 
 	isAccepted := planned.Accepted.SpecDigest == cluster.SpecDigest || (result.Mode.AppliesPlan() && result.AppliesManifests())

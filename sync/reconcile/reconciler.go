@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/reconcile/restoring"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
@@ -107,6 +108,12 @@ type reconcileRun struct {
 	tracker *drift.Tracker
 	// applier is nil unless the reconcile may write.
 	applier Applier
+	// head has the manifests of the commit. Cluster differs from it if part has a kind, and override is then what that part runs under.
+	head     desired.Cluster
+	part     edits.Part
+	override edits.Override
+	// admitted is the record as it was read, before it was compared with the settings.
+	admitted edits.Record
 	// inspects is set for quorate check and quorate status, which stop before the operations.
 	inspects bool
 }
@@ -126,7 +133,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	ctx = awsapi.WithRequests(ctx, &requests)
 
 	checks := r.takeChecks(req)
-	run, result := r.plan(ctx, req, &checks.results)
+	run, result := r.plan(ctx, req, checks)
 
 	run.authorize(ctx, &result)
 	r.cfg.Log.Debug("decision", "cluster", req.Cluster.Name, "mode", result.Mode, "reason", result.Blocker.String())
@@ -157,7 +164,8 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	r.rememberHealth(req.Cluster, result, facts)
 	if req.Unapplied == nil {
 		r.keepChecks(req, result, checks)
-		r.recordOutcome(ctx, run, result)
+		r.recordOutcome(ctx, run, result.withoutRest())
+		run.finishEdits(ctx, &result)
 	}
 
 	result.Requests, result.RequestCount = requests.All()
@@ -203,7 +211,7 @@ func (run reconcileRun) operate(ctx context.Context, in apply.Input, result Resu
 	result.Report = run.runOperations(awsapi.WithRequests(ctx, &awsapi.Requests{BeforeEach: func() { writer.announceWrite(ctx) }}), in)
 	run.copyRolloutTime(ctx, result.Report)
 
-	facts.watch = writer.finish(ctx, result.Report, result.StatusInput().IsSuccess())
+	facts.watch = writer.finish(ctx, result.Report, result.withoutRest().StatusInput().IsSuccess() || result.hasProvedPart())
 	return result, facts
 }
 
@@ -220,7 +228,7 @@ func (run reconcileRun) authorize(ctx context.Context, result *Result) {
 	}
 
 	// The plan must not run without its records.
-	if err := run.saveRecords(ctx, *result); err != nil {
+	if err := run.saveRecords(ctx, result); err != nil {
 		run.fail(result, err)
 	}
 }

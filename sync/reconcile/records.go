@@ -23,11 +23,17 @@ import (
 
 // saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
 // identity (account, region, VPC and etcd volumes), its settings, and the audit record.
-func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
-	planned := result.Planned
+func (run reconcileRun) saveRecords(ctx context.Context, saved *Result) error {
+	planned := saved.Planned
 	if !planned.Compared && !planned.Plan.IsTeardown() {
 		return nil // kops refused the manifests
 	}
+
+	// This comes first, because only the drift history from before tells what an override has released.
+	if err := run.admitEdits(ctx, saved); err != nil {
+		return fmt.Errorf("nothing was changed: cannot save the admitted manifests: %w", err)
+	}
+	result := *saved
 
 	if err := run.recordDriftStart(ctx, result); err != nil {
 		return fmt.Errorf("nothing was changed: cannot record which manifests are being applied: %w", err)
@@ -40,10 +46,6 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 
 	if err := run.saveSettings(ctx, result); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
-	}
-
-	if err := run.saveAdmitted(ctx, result); err != nil {
-		return fmt.Errorf("nothing was changed: cannot save the manifests of the rollout: %w", err)
 	}
 
 	// Without the copy, plans of the read-only role are only too cautious, so that stops nothing.
@@ -276,7 +278,7 @@ func (run reconcileRun) recordDriftEnd(ctx context.Context, result Result) error
 		return run.tracker.RecordDone(ctx, planned.At)
 	case !run.mayWrite():
 		return nil
-	case result.Status.Reconcile.Finished:
+	case result.Status.Reconcile.Finished && !result.postponed.IsSet() && !planned.WithholdsWork():
 		if err := run.tracker.RecordDone(ctx, planned.At); err != nil {
 			return err
 		}
@@ -310,11 +312,15 @@ func (run reconcileRun) setAppliedTag(ctx context.Context, planned planning.Plan
 	return run.applier.MarkApplied(ctx, ids)
 }
 
-// endOverride forgets an override once its plan is applied, so that it releases no later drift or maintenance. An empty plan is
-// not enough: a rollout can still roll back, and a restore is followed by a rollout.
+// hasEndedPlan reports whether the plan is applied. An empty one is not enough: a rollout can still roll back, and a restore is followed by
+// a rollout.
+func (r Result) hasEndedPlan() bool {
+	return r.Status.Reconcile.PlanDone && !r.Report.Rollout.RolloutActive && !r.Planned.Restore.IsActive()
+}
+
+// endOverride forgets an override once its plan is applied, so that it releases no later drift or maintenance.
 func (run reconcileRun) endOverride(ctx context.Context, result Result) error {
-	isOver := result.Status.Reconcile.PlanDone && !result.Report.Rollout.RolloutActive && !result.Planned.Restore.IsActive()
-	if !isOver || !result.Mode.AppliesPlan() || !result.Planned.OverrideRequest().Confirmed {
+	if !result.hasEndedPlan() || !result.Mode.AppliesPlan() || !result.Planned.OverrideRequest().Confirmed {
 		return nil
 	}
 

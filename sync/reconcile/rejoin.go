@@ -10,40 +10,14 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/state"
 )
-
-// admittedDocument has the [desired.Copy] of the last manifests whose rollout could shut a group out.
-const admittedDocument = "admitted.json"
 
 // maxNamedGroups is how many of the groups that are shut out a condition names.
 const maxNamedGroups = 3
-
-// saveAdmitted stores the manifests before their rollout breaks a launch template. By the time that the group needs its new one, Git
-// may have a later commit that must wait.
-func (run reconcileRun) saveAdmitted(ctx context.Context, result Result) error {
-	if !result.AppliesManifests() || !slices.ContainsFunc(result.Planned.Plan.Changes, diff.Change.OldNodesCannotJoin) {
-		return nil
-	}
-
-	store, err := run.cfg.Backend.ClusterStore(ctx, run.Cluster)
-	if err != nil {
-		return fmt.Errorf("open the state store: %w", err)
-	}
-	if stored, _, err := state.Get[desired.Copy](ctx, store, admittedDocument); err == nil && stored.Digest == run.Cluster.Digest {
-		return nil
-	}
-	return state.UpdateOrReplace(ctx, store, admittedDocument, func(stored *desired.Copy) error {
-		*stored = run.Cluster.Copy()
-		return nil
-	})
-}
 
 // rejoinGroups gives each group that the operations have left shut out the template of the accepted manifests, and returns their report
 // with that. Whatever has stopped the rollout goes on holding back all else, and every later commit.
@@ -137,13 +111,9 @@ func (run reconcileRun) loadAccepted(ctx context.Context, head apply.Input) (_ d
 		return run.Cluster, true, nil
 	}
 
-	store, err := run.cfg.Backend.ClusterStore(ctx, run.Cluster)
+	admitted, err := run.planner.Store.LoadAdmitted(ctx, run.Cluster)
 	if err != nil {
-		return desired.Cluster{}, false, fmt.Errorf("open the state store: %w", err)
-	}
-	admitted, _, err := state.Get[desired.Copy](ctx, store, admittedDocument)
-	if err != nil && !format.IsDamaged(err) {
-		return desired.Cluster{}, false, fmt.Errorf("read the manifests of the unfinished rollout: %w", err)
+		return desired.Cluster{}, false, err
 	}
 
 	cluster, isReadable := admitted.Cluster()

@@ -6,12 +6,15 @@ import (
 	"github.com/quorate/quorate/actual/watch"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/status"
+	"time"
 )
 
 // Result describes one reconcile. Status is its summary, which is built from the other fields.
@@ -36,6 +39,20 @@ type Result struct {
 	// Err is why there is no plan, or why it could not be started. The cluster may still have been observed and repaired.
 	Err error
 
+	// Due is when the edits that wait behind a part must be looked at again, or zero.
+	Due time.Time
+
+	// isPlanned is set once Planned has a plan.
+	isPlanned bool
+	// admitted is the cluster's record of its edits. override is the one that the plan runs under, or zero.
+	admitted edits.Record
+	override edits.Override
+	// part is set if Planned is for other manifests than the head. rest is set if the plan leaves something out, and says why that waits.
+	part *desired.Cluster
+	rest *rules.Verdict
+	// waiting has the commits whose edits wait while others go ahead, or have done so. offers lists their overrides.
+	waiting []string
+	offers  condition.Condition
 	// lineage is empty unless the reconcile has a plan that it may apply.
 	lineage lineage
 	// nodes are the Kubernetes nodes as they were observed.
@@ -61,6 +78,9 @@ func NotRun(err error) Result {
 
 // AppliesManifests reports whether the reconcile works towards the manifests, which makes them the accepted ones.
 func (r Result) AppliesManifests() bool { return r.Mode.AppliesPlan() && !r.postponed.IsSet() }
+
+// AppliesPart reports whether the manifests that the reconcile works towards are only a part of the head.
+func (r Result) AppliesPart() bool { return r.part != nil }
 
 // hasPlan reports whether the operations get a plan, even one that they may not apply.
 func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || (r.Err == nil && r.Planned.Compared) }

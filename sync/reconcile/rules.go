@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -55,7 +56,7 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 	planned := result.Planned
 	override := planned.OverrideRequest()
 
-	verdict := run.evaluateRules(planned, skipsWaits(planned))
+	verdict := run.evaluateRules(planned, run.skipsWaits(planned))
 	result.growth = run.findGrowth(planned, verdict)
 	if verdict == nil {
 		return nil
@@ -63,7 +64,10 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 	result.Verdict = verdict
 
 	if override.Confirmed && !isGated(verdict) {
-		result.Override = override.ID
+		result.override = edits.Override{ID: override.ID, IsWhole: true}
+	}
+	if result.override.ID != "" && !isGated(verdict) {
+		result.Override = result.override.ID
 		verdict.Reason = condition.Of(condition.RulesOverridden)
 	}
 	if verdict.Overridable {
@@ -89,8 +93,9 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 }
 
 // skipsWaits reports whether a whole plan waits for no window, freeze or earlier environment.
-func skipsWaits(planned planning.Planned) bool {
-	return planned.OverrideRequest().Confirmed || planned.Restore.RunsWith(planned.SpecDigest) || planned.OnlyReverts()
+func (run reconcileRun) skipsWaits(planned planning.Planned) bool {
+	isOverridden := planned.OverrideRequest().Confirmed || run.override.ID != ""
+	return isOverridden || planned.Restore.RunsWith(planned.SpecDigest) || planned.OnlyReverts()
 }
 
 // findGrowth returns the changes that add or restore capacity ahead of a plan that waits for the rules, that is refused for another
@@ -112,8 +117,7 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 	}
 
 	// Only invalid rules and a newer commit block a request that needs no slot.
-	request := promotion.Request{Cluster: run.Cluster.Name, Digest: run.Cluster.SpecDigest, Commit: run.Commit}
-	if run.Source.EvaluateRules(request).Answer != rules.Proceed {
+	if run.Source.EvaluateRules(run.newRulesRequest()).Answer != rules.Proceed {
 		return nil
 	}
 	return growth
@@ -195,24 +199,38 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 	if imageWait.Reason.IsSet() && slot == rules.NoSlot {
 		slot = rules.OrdinarySlot
 	}
+	edited := run.describeEdits(planned)
 	if earlier := run.planner.Earlier; earlier.Exists() && !imageWait.Reason.IsSet() {
-		imageWait = earlier.CheckEdits(planned.LaunchEdits())
+		imageWait = earlier.CheckEdits(planned.LaunchEdits(), edited)
 	}
 
 	destructive := slices.DeleteFunc(slices.Clone(plan.Changes), func(change diff.Change) bool { return !change.Destroys() })
-	return promotion.Request{
-		Cluster:        run.Cluster.Name,
-		Digest:         run.Cluster.SpecDigest,
-		Commit:         run.Commit,
-		NeededSlot:     slot,
-		Reverts:        planned.OnlyReverts(),
-		ImageWait:      imageWait,
-		Revision:       run.planner.Earlier.Revision,
-		DestroyCount:   len(destructive),
-		Resources:      planned.State.Topology.Len(),
-		DeletesCluster: plan.IsTeardown(),
-		Begun:          hasBegun(planned, run.Cluster),
+	request := run.newRulesRequest()
+	request.NeededSlot, request.Edits, request.Reverts = slot, edited, planned.OnlyReverts()
+	request.ImageWait, request.Revision = imageWait, run.planner.Earlier.Revision
+	request.DestroyCount, request.Resources, request.DeletesCluster = len(destructive), planned.State.Topology.Len(), plan.IsTeardown()
+	request.Begun = hasBegun(planned, run.Cluster)
+	request.Partial = planned.WithholdsWork()
+	return request
+}
+
+// newRulesRequest returns a request for the run's manifests that needs no slot.
+func (run reconcileRun) newRulesRequest() promotion.Request {
+	request := promotion.Request{Cluster: run.Cluster.Name, Digest: run.head.SpecDigest, Commit: run.Commit}
+	if run.Cluster.SpecDigest != run.head.SpecDigest {
+		request.Part = &run.Cluster
 	}
+	return request
+}
+
+// describeEdits returns the edits that a plan has yet to apply. A followed image and a key that kops has rotated are none, but they are
+// no drift either, so they wait for all that an earlier environment has to prove.
+func (run reconcileRun) describeEdits(planned planning.Planned) rules.Edits {
+	settings := run.admitted.For(planned.Accepted).ListUnapplied(run.Cluster)
+	if planned.Drift == nil || planned.Images.HasUpdate() || (len(settings) == 0 && !planned.Drift.IsAsFinished) {
+		return rules.Edits{}
+	}
+	return rules.EditsOf(settings)
 }
 
 // forecast returns all that a plan waits for. The verdict cannot say that: the rules are not asked during a pause or before a
@@ -223,7 +241,7 @@ func (run reconcileRun) forecast(planned planning.Planned) status.Outlook {
 	}
 
 	request := run.describePlan(planned)
-	request.Overridden = skipsWaits(planned)
+	request.Overridden = run.skipsWaits(planned)
 	request.DryRun = true
 
 	verdict := run.Source.EvaluateRules(request)

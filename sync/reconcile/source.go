@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/rules/promotion"
 )
 
@@ -22,6 +23,8 @@ type Source interface {
 	ConfirmCommit(ctx context.Context, commit string) error
 	// IsInHistory reports whether older is the commit or one of its ancestors.
 	IsInHistory(commit, older string) bool
+	// ListCommits returns how the cluster's manifests got from one commit to a later one. It is zero if that cannot be read.
+	ListCommits(ctx context.Context, base, head string) edits.History
 	// FindRoot returns the first commit of a commit's history, or "" if that cannot be read.
 	FindRoot(commit string) string
 	// IsConfirmed reports whether an operator has given an ID to quorate apply, for the service to find.
@@ -62,6 +65,9 @@ func (Operator) ConfirmCommit(context.Context, string) error { return nil }
 
 // IsInHistory returns true, because a command checks its clone before it begins.
 func (Operator) IsInHistory(string, string) bool { return true }
+
+// ListCommits returns none, because a command applies all of its manifests or nothing.
+func (Operator) ListCommits(context.Context, string, string) edits.History { return edits.History{} }
 
 // FindRoot returns no commit.
 func (Operator) FindRoot(string) string { return "" }

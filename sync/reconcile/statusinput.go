@@ -81,6 +81,20 @@ func (r Result) StatusInput() status.Input {
 	if in.Health.State == "" {
 		in.Health = health.Report{State: health.Unknown}
 	}
+
+	in.Waiting, in.AdmittedDone = r.waiting, r.hasProvedPart()
+	if r.offers.IsSet() {
+		in.Notices = append(in.Notices, r.offers)
+	}
+
+	// The end of a part is not the end of the head.
+	switch {
+	case r.rest == nil:
+	case in.IsFinished():
+		in.Blocker = status.Blocker{Active: true, Reason: r.rest.Reason, Refused: r.rest.Answer == rules.Refuse, Until: r.rest.Until}
+	case r.part != nil && !r.postponed.IsSet():
+		in.Notices = append(in.Notices, r.rest.Reason.Suffix("; other edits go ahead"))
+	}
 	return in
 }
 

@@ -20,6 +20,8 @@ type Request struct {
 	Overridden bool
 	// Reverts is true if the change only undoes an unfinished rollout.
 	Reverts bool
+	// Edits are those that the change has yet to apply.
+	Edits Edits
 	// ImageWait has a reason if new nodes would launch with an AMI or an edit that the nodes of the earlier environments have not
 	// soaked; see [Earlier.FindImage] and [Earlier.CheckEdits].
 	ImageWait Verdict
@@ -77,6 +79,10 @@ type ClusterState struct {
 	UnhealthyReason string
 	// Healthy is when the cluster's soak began, or zero. FailedAt is when a problem last ended a soak.
 	Healthy, FailedAt time.Time
+
+	// Proof says which single edits the cluster has proved. IsPartlyApplied is true if it has applied some of its edits, and others wait.
+	Proof           Proof
+	IsPartlyApplied bool
 
 	// ImageUses are those of the cluster's manifests, unless those are Unreadable. Images are the AMIs that it has chosen.
 	ImageUses  []desired.ImageUse

@@ -129,8 +129,9 @@ func (e LaunchEdit) findPaths(launch Launch) (paths []string) {
 	return paths
 }
 
-// CheckEdits blocks the edits that an earlier environment has, until some node of it has run with each for the soak.
-func (e Earlier) CheckEdits(edits []LaunchEdit) Verdict {
+// CheckEdits blocks the edits that an earlier environment has, until some node of it has run with each for the soak. all are the
+// settings that the change edits.
+func (e Earlier) CheckEdits(edits []LaunchEdit, all Edits) Verdict {
 	if len(edits) == 0 {
 		return proceed
 	}
@@ -142,7 +143,15 @@ func (e Earlier) CheckEdits(edits []LaunchEdit) Verdict {
 
 		// The order of environments is checked later, by when a cluster may have caught up with an edit that is not known here.
 		for _, other := range clusters {
-			if verdict := order.checkEarlierCluster(environment, other); !other.UpToDate {
+			if all.isIndependentOf(other) && other.Launches != nil {
+				continue // what it has yet to apply changes none of these settings
+			}
+			if !other.UpToDate {
+				order.Edits = all
+				_, verdict := order.findSoakStart(environment, other)
+				if verdict.Answer == Proceed {
+					verdict = order.checkEarlierCluster(environment, other)
+				}
 				verdict.WaitsFor = []string{other.Cluster}
 				return verdict
 			}

@@ -16,9 +16,9 @@ import (
 //   - a cluster that holds a slot, which it gives up if it has to wait for another cluster;
 //   - a cluster that is not observed yet, which its next reconcile ends whatever the verdict.
 
-// checkEnvironmentOrder blocks a change until every cluster of the earlier environments has it and has been healthy with it for
-// the configured time, the soak. It reports a soak only if no cluster is behind or unhealthy, and then reports the soak that ends
-// last.
+// checkEnvironmentOrder blocks a change until every cluster of the earlier environments is well, and has been healthy with its own edits
+// of the same settings for the configured time, the soak. It reports a soak only if no cluster is behind or unhealthy, and then reports
+// the soak that ends last.
 func (e evaluation) checkEnvironmentOrder() Verdict {
 	soak := proceed
 	for _, earlier := range e.env.After {
@@ -26,12 +26,13 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 			if e.isPromotedFrom(other) {
 				continue
 			}
-			if verdict := e.checkEarlierCluster(earlier, other); verdict.Answer != Proceed {
+			since, verdict := e.findSoakStart(earlier, other)
+			if verdict.Answer != Proceed {
 				verdict.WaitsFor = []string{other.Cluster}
 				return verdict
 			}
 
-			ready := other.Healthy.Add(e.env.Soak)
+			ready := since.Add(e.env.Soak)
 			if e.Now.Before(ready) && ready.After(soak.Until) {
 				soak = Verdict{
 					Answer:   Wait,
@@ -43,7 +44,7 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 						"earlier", earlier,
 						"ready", FormatTime(ready.In(e.env.zone())),
 						"cluster", other.Cluster,
-						"since", FormatTime(other.Healthy.In(e.env.zone())),
+						"since", FormatTime(since.In(e.env.zone())),
 					),
 				}
 			}
@@ -116,7 +117,7 @@ func (e evaluation) checkPeerHealth() Verdict {
 		}
 
 		how := "has the change and is not healthy with it"
-		if !other.UpToDate {
+		if !other.UpToDate && (other.Failed || !other.IsPartlyApplied) {
 			how = "is stuck applying the change"
 		}
 		return Verdict{
@@ -135,7 +136,7 @@ func (e evaluation) checkPeerHealth() Verdict {
 
 // hasFailedWithChange reports whether the cluster is unhealthy with its current manifests, or could not finish its last change.
 func (c ClusterState) hasFailedWithChange() bool {
-	isUnhealthy := c.UpToDate && c.UnhealthyReason != ""
+	isUnhealthy := (c.UpToDate || c.IsPartlyApplied) && c.UnhealthyReason != ""
 	return isUnhealthy || c.Failed
 }
 

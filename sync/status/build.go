@@ -101,7 +101,7 @@ func (in Input) classifySync(s Status) Sync {
 		return Waiting
 	case s.Applied:
 		return Synced
-	case in.isFinished():
+	case in.IsFinished():
 		return Waiting // for the watch
 	case in.Report.StalledFor > 0:
 		return Progressing // the progress deadline applies, whatever the wait has promised

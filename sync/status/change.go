@@ -45,6 +45,8 @@ func (in Input) describeChange() Change {
 		CorrectsDrift: in.Drift.Correcting,
 		OnlyRemoves:   in.onlyRemovesInstances(),
 		Override:      in.Override,
+		Waiting:       in.Waiting,
+		AdmittedDone:  in.AdmittedDone,
 		Quorums:       in.listQuorums(),
 	}
 

@@ -35,7 +35,7 @@ func (in Input) listConditions() []condition.Condition {
 	}
 
 	warnings := append(slices.Clip(in.Warnings), in.Drift.Reported)
-	if in.isFinished() {
+	if in.IsFinished() {
 		damage := in.Watch.Damage
 		if in.Watch.Mending.IsSet() {
 			damage = []condition.Condition{in.Watch.Mending} // health still has the damage

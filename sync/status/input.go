@@ -45,8 +45,12 @@ type Input struct {
 	Outlook Outlook
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
-	Report   apply.Report
-	Watch    watch.Result
+	// Waiting and AdmittedDone are those of [Change].
+	Waiting      []string
+	AdmittedDone bool
+
+	Report apply.Report
+	Watch  watch.Result
 	// Irreversible is set while a change is in progress that a revert cannot undo.
 	Irreversible bool
 	// ExternalWait is what the cluster still waits for although the plan is empty, such as Karpenter replacing its nodes.
@@ -112,10 +116,10 @@ func (in Input) isPlanDone() bool {
 }
 
 // IsSuccess reports whether the work is finished, and the watch has no objection.
-func (in Input) IsSuccess() bool { return in.isFinished() && !in.Watch.Objects() }
+func (in Input) IsSuccess() bool { return in.IsFinished() && !in.Watch.Objects() }
 
-// isFinished reports whether nothing is left to change, and the operations wait for nothing.
-func (in Input) isFinished() bool {
+// IsFinished reports whether nothing is left to change, and the operations wait for nothing.
+func (in Input) IsFinished() bool {
 	return in.isPlanDone() && in.Report.State() == apply.Done && !in.Rotation.IsOwed
 }
 
@@ -144,7 +148,7 @@ func (in Input) isIdle() bool {
 	case in.isRefused() && !in.Report.Recovering, in.isBlockedByRotation():
 		return true
 	}
-	return in.isFinished() || in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit
+	return in.IsFinished() || in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit
 }
 
 // isInFlight reports whether work has started that the next reconcile must continue.

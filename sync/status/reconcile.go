@@ -94,7 +94,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Requeue:         in.decideRequeue(),
 		Rest:            in.Report.Rollout.Rest,
 		PlanDone:        in.isPlanDone(),
-		Finished:        in.isFinished(),
+		Finished:        in.IsFinished(),
 		Gated:           in.Blocker.Active || in.isBlockedByRotation(),
 		Refused:         in.isRefused() || in.Blocker.Refused,
 		Stuck:           in.isStuck(),
@@ -162,7 +162,7 @@ func (in Input) decideRequeue() Requeue {
 	awaitsRecovery := in.Watch.Wait.IsSet() && !in.Watch.Wait.Is(condition.Watching) && len(in.Watch.Damage) == 0
 
 	switch {
-	case in.isFinished() && awaitsRecovery:
+	case in.IsFinished() && awaitsRecovery:
 		return RequeueSoon
 	case in.isIdle():
 		return RequeueNever

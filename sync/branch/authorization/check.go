@@ -148,7 +148,8 @@ type Config struct {
 	Log      *slog.Logger
 }
 
-// A Check judges each new head of the branch. Only [Check.Baseline] and [Check.Verify] may be called concurrently with another method.
+// A Check judges each new head of the branch. Only [Check.Baseline], [Check.Verify] and [Check.ListCommits] may be called concurrently
+// with another method.
 type Check struct {
 	cfg    Config
 	record Record

@@ -102,3 +102,8 @@ func sideEffects(plan diff.Plan) Parts {
 	}
 	return parts
 }
+
+// AddChangedTo returns some resources together with those of [Report.Changed], sorted.
+func (r Report) AddChangedTo(refs []topology.Ref) []topology.Ref {
+	return slices.Compact(topology.SortRefs(slices.AppendSeq(slices.Clone(refs), maps.Keys(r.Changed))))
+}

@@ -89,6 +89,10 @@ type Report struct {
 	Revert     Revert
 	// Irreversible is [Applied.Irreversible].
 	Irreversible bool
+	// IsAsFinished is set if the manifests, the keys and the followed images are those that were last fully applied, but for sizes.
+	IsAsFinished bool
+	// Changed is what the manifests ask for beyond the last ones that were allowed to proceed. Earlier is what AWS still lacks of those.
+	Changed, Earlier Parts
 
 	Findings []Finding
 	// News is set only by the [Service] role, and only in the check that has saved it.

@@ -97,8 +97,11 @@ type Planned struct {
 	endedHalts        map[topology.Ref]groupstatus.Halt // the halted rollouts that may resume, by group
 	untagged          groupstatus.ByGroup               // the halts that no tag shows, because the record or the group is lost
 
+	whole *input.Target // see [input.Cluster.Whole]
+
 	upkeep upkeep.Facts // see [Planned.UpkeepFacts]
 
+	takesBackEdits   bool // see [Planned.AsRevert]
 	replacesDeadNode bool // a control-plane node is replaced now, although the quorum gate is closed
 	knowsDrifted     bool // the nodes that Karpenter means to replace are known
 }
@@ -130,6 +133,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 			StrandedWorkloads: p.strandedWorkloads,
 			EndedHalts:        p.endedHalts,
 		},
+		Whole:          p.whole,
 		Statuses:       p.untagged,
 		Committed:      p.Comparison.Want,
 		Paused:         p.Pause(),

@@ -3,19 +3,55 @@ package planning
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 )
 
 // OnlyReverts reports whether the plan does nothing but undo an unfinished rollout.
 func (p Planned) OnlyReverts() bool {
-	hasRoutineWork := func(change diff.Change) bool { return len(withoutRoutineWork(change).Old) < len(change.Old) }
 	return p.revertsManifests() && !slices.ContainsFunc(p.Plan.Changes, hasRoutineWork)
+}
+
+func hasRoutineWork(change diff.Change) bool {
+	return len(withoutRoutineWork(change).Old) < len(change.Old)
+}
+
+// AsRevert returns the plan of manifests that take back some unfinished edits, and add none that waits. Their copies in the state store
+// may then be written with the revert.
+func (p Planned) AsRevert() Planned {
+	p.takesBackEdits = true
+	return p
+}
+
+// isManifestCopy reports whether a change only writes the manifests into the state store.
+func isManifestCopy(change diff.Change) bool {
+	file, isFile := change.Want.(topology.StoreFile)
+	isManifest := file.Path == topology.ClusterManifest || file.Path == topology.CompletedSpec || strings.HasPrefix(file.Path, "instancegroup/")
+	return isFile && isManifest && change.Effect == diff.InPlace
+}
+
+// revertsAllThatIsLeft reports whether the plan has nothing but the reverts of single groups.
+//
+// Say that one rollout narrows sshAccess and changes an instance type. The first is applied, and the second halts and is reverted. The
+// manifests are not those from before the rollout, but nothing else of it is left to do.
+func (p Planned) revertsAllThatIsLeft() bool {
+	if !p.takesBackEdits || p.Plan.HasRelaxedSettings() || p.Plan.UpgradeContinues() {
+		return false
+	}
+
+	reverts := p.revertGroups().Plan
+	return lists.Every(p.postponeRoutineWork().Plan.Changes, func(change diff.Change) bool {
+		revert := reverts.Change(change.Ref)
+		isReverted := revert.Effect == change.Effect && len(revert.Fields) == len(change.Fields) && len(revert.Old) == len(change.Old)
+		return isReverted || isManifestCopy(change)
+	})
 }
 
 // revertsManifests reports whether the manifests are those before an unfinished rollout, and the plan corrects no drift. They may
@@ -31,7 +67,7 @@ func (p Planned) revertsManifests() bool {
 	}
 
 	revert := p.Drift.Revert
-	return revert.Whole || (revert.ButForSizes && !p.Plan.LowersSizes())
+	return revert.Whole || (revert.ButForSizes && !p.Plan.LowersSizes()) || p.revertsAllThatIsLeft()
 }
 
 // mayRevert reports whether there is an unfinished rollout, and no operation of higher precedence.
@@ -69,15 +105,24 @@ func (p Planned) revertGroups() Planned {
 	for _, group := range topology.Of[topology.AutoScalingGroup](p.State.Topology) {
 		changes = append(changes, p.revertGroup(group)...)
 	}
+
+	// Any other fix ends a halt only when it may be applied.
+	ended := maps.Clone(p.endedHalts)
+	maps.DeleteFunc(ended, func(group topology.Ref, _ groupstatus.Halt) bool { return p.findRevertedVersion(group) == "" })
+
+	// A group that has rolled back needs no change, and only a plan that is applied ends its halt.
+	for _, change := range p.Plan.Changes {
+		if p.takesBackEdits && len(ended) > 0 && isManifestCopy(change) && !p.isDrifted(change.Ref) {
+			changes = append(changes, change)
+		}
+	}
+
 	changes = slices.DeleteFunc(changes, func(change diff.Change) bool { return change.Effect == diff.None })
 	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
 
 	part := p.withOnlyChanges(changes)
 	part.Plan.Held = p.Plan.Held
-
-	// Any other fix ends a halt only when it may be applied.
-	part.endedHalts = maps.Clone(p.endedHalts)
-	maps.DeleteFunc(part.endedHalts, func(group topology.Ref, _ groupstatus.Halt) bool { return p.findRevertedVersion(group) == "" })
+	part.endedHalts = ended
 	return part
 }
 
@@ -160,4 +205,8 @@ func (p Planned) canRevertAlone(group topology.AutoScalingGroup) bool {
 
 func (p Planned) hasDrifted(ref topology.Ref, path string) bool {
 	return slices.ContainsFunc(p.Drift.Findings, func(f drift.Finding) bool { return f.Ref == ref && f.Path == path })
+}
+
+func (p Planned) isDrifted(ref topology.Ref) bool {
+	return slices.ContainsFunc(p.Drift.Findings, func(f drift.Finding) bool { return f.Ref == ref })
 }

@@ -8,12 +8,14 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/state/lease"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/test/framework/formattest"
 )
 
 func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "admitted.json", edits.Record{})
 	formattest.Check(t, "backups.json", map[string][]backups.Verification{})
 	formattest.Check(t, "cilium-addon.json", topology.AddonCopy{})
 	formattest.Check(t, "drift.json", drift.History{})

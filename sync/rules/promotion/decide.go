@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -12,8 +13,11 @@ import (
 // A Request describes the plan of one cluster.
 type Request struct {
 	Cluster string
-	Digest  string // the SpecDigest of the planned manifests
+	Digest  string // the SpecDigest of the manifests at the head
 	Commit  string
+	// Part is set if the plan is for only some of the head's edits. Edits are all that the plan has yet to apply.
+	Part  *desired.Cluster
+	Edits rules.Edits
 	// NeededSlot is the slot that the plan needs.
 	NeededSlot rules.Slot
 	// DestroyCount is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
@@ -58,7 +62,7 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 	if request.NeededSlot == rules.NoSlot {
 		return rules.Verdict{Answer: rules.Proceed}
 	}
-	return p.admit(cluster, request)
+	return p.admit(cluster.withPart(request.Part), request)
 }
 
 // admit evaluates the rules, and records the admission if they allow the change. The caller holds p.mu.
@@ -83,6 +87,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		NeededSlot:     request.NeededSlot,
 		Overridden:     request.Overridden,
 		Reverts:        request.Reverts,
+		Edits:          request.Edits,
 		ImageWait:      request.ImageWait,
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
@@ -115,7 +120,9 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 	}
 	if !request.Partial {
 		own = own.withAdmission(cluster, others, now)
-		delete(p.blocked, cluster.Name)
+		if request.Part == nil {
+			delete(p.blocked, cluster.Name)
+		}
 	}
 	p.setProgress(cluster.Name, own)
 	return verdict

@@ -13,7 +13,8 @@
 // Only the rules at the head apply. Approvals are not checked here: what is merged is authorized, and sync/review reports them
 // before the merge.
 //
-// An admission ends with another change for its cluster, and does not count if an earlier environment has failed since. A slot
+// An admission ends with another change for its cluster, unless that waits while the admitted part goes on (package edits). It
+// does not count if an earlier environment has failed since. proof.go tracks the soak of each edited setting. A slot
 // ends when the cluster has finished its current node, and either waits for another cluster, or has neither an admitted change, an
 // unfinished rollout nor a pause. Both end when the rollout is validated. A cluster without a record may be at work or unhealthy, so the others wait for
 // its next reconcile. A change also begins only just after a reconcile of each earlier cluster (looks.go).

@@ -81,7 +81,7 @@ func TestAnEditWaitsUntilANodeHasRunIt(t *testing.T) {
 				edit := rules.LaunchEdit{Settings: groupWith("", false, settings...).Settings, Groups: []string{"batch"}}
 
 				earlier := playEvents(t, c.events).Earlier(desired.Cluster{Name: prod, File: prod}, nil)
-				if got := earlier.CheckEdits([]rules.LaunchEdit{edit}).Reason; got.MessageID != c.want {
+				if got := earlier.CheckEdits([]rules.LaunchEdit{edit}, rules.Edits{}).Reason; got.MessageID != c.want {
 					t.Errorf("prod waits for %q, want %q", got, c.want)
 				}
 			})

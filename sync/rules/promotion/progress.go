@@ -46,6 +46,10 @@ type progress struct {
 	// Launches has what the groups launch with the manifests whose digest is LaunchesOf.
 	Launches   []rules.Launch `json:"launches,omitempty"`
 	LaunchesOf string         `json:"launchesOf,omitempty"`
+
+	// PartOf is the digest at the head, if Digest is that of only a part of it.
+	PartOf string `json:"partOf,omitempty"`
+	Proof  proof  `json:"proof,omitzero"`
 }
 
 // isBusyWith reports whether the change in progress is that of the cluster's manifests, apart from added workers. A scale-down must
@@ -71,6 +75,8 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		UnhealthyReason: p.UnhealthyReason,
 		Healthy:         p.Healthy,
 		FailedAt:        p.FailedAt,
+		Proof:           p.Proof.describe(cluster),
+		IsPartlyApplied: isReadable && p.Digest != "" && p.PartOf == cluster.Digest,
 		ImageUses:       cluster.ImageUses,
 		Unreadable:      !isReadable,
 		Images:          p.Images,
@@ -104,7 +110,9 @@ func (p progress) withAdmission(cluster Cluster, others []rules.ClusterState, no
 
 // An Outcome is the result of one reconcile of a cluster.
 type Outcome struct {
+	// Digest is that of the manifests at the head. Part is set if the reconcile has applied only some of their edits.
 	Cluster, Digest string
+	Part            *desired.Cluster
 	// Done is true if nothing is left to change or to validate. Applied is also true if only drift or routine replacements are left.
 	Done, Applied bool
 	// NeededSlot and Begun are as in [Request]. They stand in for a lost record.
@@ -133,6 +141,11 @@ type Outcome struct {
 	// Transient is true if UnhealthyReason is expected to clear by itself, such as booting instances or an unreachable AWS API.
 	Transient bool
 
+	// Edits is nil unless the cluster's own record tells its edits apart.
+	Edits *EditLog
+	// Stopped is true if the cluster is scaled to zero. AwaitsPerson is true if it is blocked or paused.
+	Stopped, AwaitsPerson bool
+
 	// Images are the AMIs of the manifests, without the times of their soaks. It is nil if the reconcile has no plan, or if the
 	// manifests have not been allowed to proceed, so that their AMIs may still change.
 	Images []rules.Image
@@ -153,8 +166,13 @@ func (p *Promotion) Record(outcome Outcome) []string {
 
 	// Launches take more room than all else, and a cluster outside the environments comes before no other.
 	if p.rulebook.Rules.EnvironmentFor(cluster.Path).Name == "" {
-		outcome.Launches = nil
+		outcome.Launches, outcome.Edits = nil, nil
 	}
+
+	// The work is that of the part, and the edits that have yet to be applied are those of the head.
+	head := cluster.Digest
+	cluster = cluster.withPart(outcome.Part)
+	outcome.Digest = cluster.Digest
 
 	before, isRecorded := p.progress[outcome.Cluster]
 	if !isRecorded {
@@ -167,6 +185,10 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	now := time.Now().UTC().Round(0)
 	updated := before.withWork(cluster, outcome).withHealth(outcome, now).withImages(outcome, now).withLaunches(outcome, now)
 	updated.Path = cluster.Path
+	updated.Proof = before.Proof.withOutcome(outcome, head, updated, updated.FailedAt.After(before.FailedAt), now)
+	if outcome.Part != nil && outcome.Applied {
+		updated.PartOf = head
+	}
 	p.setProgress(outcome.Cluster, updated)
 
 	// Without the lease, a reconcile sees the health but not the checks. Only a later environment waits for those, because a command
@@ -189,7 +211,8 @@ func (p progress) isEquivalentForOthers(q progress) bool {
 	sameBlocker := (p.Blocker == "") == (q.Blocker == "") && p.Paused == q.Paused
 	sameFailure := p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
 	sameProofs := slices.Equal(p.Images, q.Images) && p.LaunchesOf == q.LaunchesOf && reflect.DeepEqual(p.Launches, q.Launches)
-	return p.Digest == q.Digest && sameHealth && sameActivity && sameBlocker && sameFailure && sameProofs
+	sameEdits := p.Proof.isEquivalent(q.Proof) && p.PartOf == q.PartOf
+	return p.Digest == q.Digest && sameHealth && sameActivity && sameBlocker && sameFailure && sameProofs && sameEdits
 }
 
 // rebuildProgress returns what a reconcile shows of a lost record. That includes neither an admission nor a soak.

@@ -51,6 +51,14 @@ type Cluster struct {
 	ImageUses []desired.ImageUse
 }
 
+// withPart returns the cluster as if the head had only a part of its edits. part may be nil.
+func (c Cluster) withPart(part *desired.Cluster) Cluster {
+	if part != nil {
+		c.Digest, c.UnsizedDigest, c.Sizes = part.SpecDigest, part.UnsizedDigest, part.WorkerSizes()
+	}
+	return c
+}
+
 // New creates a Promotion and loads the state that an earlier process saved.
 func New(cfg Config) *Promotion {
 	p := &Promotion{cfg: cfg, progress: map[string]progress{}, blocked: map[string]bool{}, looks: newLooks()}
