@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -42,6 +43,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/report/audit"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/state/lease"
@@ -152,6 +154,7 @@ type fakeCommit struct {
 //	push                                   commit the working copy and push it
 //	confirm CLUSTER [OTHER]                annotate the cluster with the override ID of its plan, or of OTHER's
 //	unhealthy CLUSTER WHY… | well CLUSTER  set the cluster's health
+//	drift CLUSTER                          widen the cluster's SSH access in AWS
 //	restart | forget                       restart the service; forget also deletes its state
 //	audit                                  print the overrides in the audit log
 func (e *scriptEnv) runCommand(words []string) error {
@@ -184,6 +187,14 @@ func (e *scriptEnv) runCommand(words []string) error {
 		return e.confirmOverride(words[1], words[len(words)-1])
 	case "unhealthy":
 		e.clusters[words[1]+".example.com"].unhealthyReason = rest
+	case "drift":
+		cluster := e.clusters[words[1]+".example.com"]
+		for _, rule := range topology.Of[topology.SecurityGroupRule](cluster.have.Topology) {
+			if wide := rule; rule.FromPort == 22 {
+				wide.CIDR = netip.MustParsePrefix("10.0.0.0/7")
+				cluster.have.Topology = cluster.have.Topology.Swap(rule.Ref(), wide)
+			}
+		}
 	case "well":
 		e.clusters[words[1]+".example.com"].unhealthyReason = ""
 	case "forget", "restart":
@@ -351,7 +362,7 @@ func (e *scriptEnv) startService() {
 	}
 	var opened *term
 	run := func(ctx context.Context, req reconcile.Request) reconcile.Result {
-		req.Source, req.Lease = sourceWithRules{promotion: opened.promotion}, &lease.Lease{}
+		req.Source, req.Lease = sourceWithRules{promotion: opened.promotion, env: e, path: req.Cluster.File}, &lease.Lease{}
 		return reconciler.Run(ctx, req)
 	}
 	plan := func(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
@@ -463,7 +474,7 @@ func (f *fakeCluster) Run(_ context.Context, in apply.Input) apply.Report {
 	defer f.mu.Unlock()
 
 	report := f.applyPlan(in)
-	if f.unhealthyReason != "" && !in.Plan.Empty() {
+	if f.unhealthyReason != "" && !in.Proposed.Plan.Empty() {
 		report.Rollout = rollout.Summary{Problem: newReason(f.unhealthyReason), RolloutActive: f.rolledZones > 0}
 	}
 	return report
@@ -528,6 +539,26 @@ func (f *fakeCluster) MarkApplied(context.Context, []string) error { return nil 
 type sourceWithRules struct {
 	reconcile.Operator
 	promotion *promotion.Promotion
+	env       *scriptEnv
+	// path is that of the cluster's manifest.
+	path string
+}
+
+func (sourceWithRules) TracksDrift() bool { return true }
+
+// ListCommits takes each push for a merge of its own.
+func (r sourceWithRules) ListCommits(_ context.Context, base, head string) (history edits.History) {
+	for commit := r.env.findCommit(head); ; commit = r.env.findCommit(commit.Previous) {
+		clusters, _ := desired.Build([]desired.File{{Name: r.path, Data: []byte(commit.files[r.path])}})
+		switch {
+		case len(clusters) == 0:
+			return edits.History{}
+		case commit.Hash == base:
+			history.Base = clusters[0]
+			return history
+		}
+		history.Commits = slices.Insert(history.Commits, 0, edits.Commit{Hash: commit.Hash, Cluster: clusters[0]})
+	}
 }
 
 func (r sourceWithRules) Earlier(c desired.Cluster) rules.Earlier { return r.promotion.Earlier(c, nil) }
@@ -537,7 +568,7 @@ func (r sourceWithRules) EvaluateRules(req promotion.Request) rules.Verdict {
 }
 
 // fakeAWS keeps its clusters as plain values, so that a script can span weeks on a fake clock. Its state store saves only the
-// clusters' settings, which record what each cluster owns, and their drift history, which records what it has applied.
+// clusters' settings, which record what each cluster owns, and their drift history and admitted manifests, which record what it has applied.
 type fakeAWS struct {
 	*scriptEnv
 	kopsstore.Notes
@@ -590,7 +621,7 @@ func (b *fakeAWS) Get(_ context.Context, key string) ([]byte, string, error) {
 }
 
 func (b *fakeAWS) Put(_ context.Context, key string, data []byte, _ string) (string, error) {
-	if strings.HasSuffix(key, "/settings.json") || strings.HasSuffix(key, "/drift.json") {
+	if strings.HasSuffix(key, "/settings.json") || strings.HasSuffix(key, "/drift.json") || strings.HasSuffix(key, "/admitted.json") {
 		b.settings.Store(key, data)
 	}
 	return "", nil

@@ -143,6 +143,7 @@ func (run reconcileRun) limitToPart(result *Result) condition.Condition {
 			result.override.Released = planned.Drift.AddChangedTo(result.override.Released)
 		}
 		result.Planned, err = result.Planned.LimitTo(result.override, run.part.HasEarlier || len(record.Ahead) > 0)
+		result.isLimited = result.Planned.Plan.Digest() != planned.Plan.Digest()
 	}
 
 	if err != nil {
@@ -154,6 +155,9 @@ func (run reconcileRun) limitToPart(result *Result) condition.Condition {
 
 // asPart returns the result of a part that proceeds. rest is what the head waits for.
 func (r Result) asPart(part edits.Part, queue edits.Queue, rest rules.Verdict) Result {
+	if part.IsHead && !r.isLimited && !r.postponed.IsSet() {
+		return r // nothing is left
+	}
 	if !part.IsHead {
 		r.part = &part.Cluster
 	}

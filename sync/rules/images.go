@@ -188,7 +188,7 @@ func (i Image) isBetterThan(other Image) bool {
 // checkImage blocks an image until an earlier cluster has been healthy with it for the soak. The zero image has not begun.
 func (e Earlier) checkImage(user ClusterState, image Image) Verdict {
 	env := e.Environment
-	verdict := evaluation{env: env}.checkEarlierCluster(e.Rules.EnvironmentFor(user.Path).Name, user)
+	verdict := evaluation{env: env}.checkEarlierCluster(e.Rules.EnvironmentFor(user.Path).Name, user, "")
 	verdict.WaitsFor = []string{user.Cluster}
 	if verdict.Answer != Proceed {
 		return verdict

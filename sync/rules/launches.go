@@ -150,7 +150,7 @@ func (e Earlier) CheckEdits(edits []LaunchEdit, all Edits) Verdict {
 				order.Edits = all
 				_, verdict := order.findSoakStart(environment, other)
 				if verdict.Answer == Proceed {
-					verdict = order.checkEarlierCluster(environment, other)
+					verdict = order.checkEarlierCluster(environment, other, "")
 				}
 				verdict.WaitsFor = []string{other.Cluster}
 				return verdict

@@ -72,8 +72,9 @@ func (e evaluation) isPromotedFrom(earlier ClusterState) bool {
 	return isAdmitted && !hasFailed
 }
 
-// checkEarlierCluster blocks a change until a cluster of an earlier environment has it, and is healthy with it.
-func (e evaluation) checkEarlierCluster(environment string, other ClusterState) Verdict {
+// checkEarlierCluster blocks a change until a cluster of an earlier environment has it, and is healthy with it. edit says what
+// it lacks, if that is known.
+func (e evaluation) checkEarlierCluster(environment string, other ClusterState, edit string) Verdict {
 	// The order has no short form: a commit status that also shows a confirmation ID has room only for what is wrong.
 	order := condition.Long{Whole: e.env.Name + " comes after " + environment + ", and "}
 	why := reasonSuffix(other.describeProblem())
@@ -87,12 +88,12 @@ func (e evaluation) checkEarlierCluster(environment string, other ClusterState) 
 	case !other.UpToDate && other.Paused:
 		return Verdict{
 			Answer: Wait,
-			Reason: condition.Of(condition.OtherPaused, "order", order, "cluster", other.Cluster),
+			Reason: condition.Of(condition.OtherPaused, "order", order, "cluster", other.Cluster).Suffix(edit),
 		}
 	case !other.UpToDate:
 		return Verdict{
 			Answer: Wait,
-			Reason: condition.Of(condition.EarlierLacksChange, "order", order, "cluster", other.Cluster, "why", why),
+			Reason: condition.Of(condition.EarlierLacksChange, "order", order, "cluster", other.Cluster, "why", condition.Long{Whole: why + edit, Short: why}),
 		}
 	case why != "", other.Healthy.IsZero():
 		return Verdict{

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -76,12 +77,12 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 		for _, other := range e.clustersIn(earlier) {
 			before := e.rules.newEvaluation(Request{Now: e.Now, ClusterState: other, Others: e.Others})
 			healthy := Outlook{Earliest: e.Now}
-			switch {
+			switch since, verdict := e.findSoakStart(earlier, other); {
 			case e.isPromotedFrom(other):
 				continue
-			case e.checkEarlierCluster(earlier, other).Answer == Proceed:
-				healthy = Outlook{Earliest: other.Healthy, IsScheduled: true}
-			case other.UpToDate:
+			case verdict.Answer == Proceed:
+				healthy = Outlook{Earliest: since, IsScheduled: true}
+			case other.UpToDate, verdict.Reason.Is(condition.EarlierUnwell):
 				unhealthy = append(unhealthy, other.Cluster)
 			case other.Begun:
 				behind = append(behind, other.Cluster)

@@ -59,20 +59,21 @@ func (e evaluation) findSoakStart(environment string, other ClusterState) (time.
 		return time.Time{}, proceed
 	}
 
-	whole := e.checkEarlierCluster(environment, other)
+	whole := e.checkEarlierCluster(environment, other, "")
 	proof := other.Proof
 	if !e.Edits.areKnown || !proof.IsKnown {
 		return other.Healthy, whole
 	}
 
 	if shared := e.Edits.findShared(proof.Pending...); len(shared) > 0 {
-		if whole.Answer != Proceed && !slices.Contains(proof.Pending, edits.AnySetting) {
-			whole.Reason = whole.Reason.Suffix("; it has yet to apply its edit of " + DescribeSettings(shared))
+		var edit string
+		if !slices.Contains(proof.Pending, edits.AnySetting) {
+			edit = "; it has yet to apply its edit of " + DescribeSettings(shared)
 		}
-		if whole.Answer != Proceed && proof.AwaitsPerson {
-			whole.Reason = whole.Reason.Suffix("; that waits for a person")
+		if proof.AwaitsPerson {
+			edit += "; that waits for a person"
 		}
-		return other.Healthy, whole
+		return other.Healthy, e.checkEarlierCluster(environment, other, edit)
 	}
 
 	var since time.Time
@@ -102,6 +103,13 @@ func (e evaluation) findSoakStart(environment string, other ClusterState) (time.
 		reason = reason.WithActor(condition.Service)
 	}
 	return time.Time{}, Verdict{Answer: Wait, Reason: reason}
+}
+
+// FindSoakEnd returns when a cluster of an earlier environment has soaked a change that it no longer holds back.
+func (r Rules) FindSoakEnd(request Request, earlier ClusterState) time.Time {
+	e := r.newEvaluation(request)
+	since, _ := e.findSoakStart(r.EnvironmentFor(earlier.Path).Name, earlier)
+	return since.Add(e.env.Soak)
 }
 
 // DescribeSettings returns a short list of settings for a message.

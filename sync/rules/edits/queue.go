@@ -109,7 +109,7 @@ const (
 type Part struct {
 	Kind    Kind
 	Cluster desired.Cluster
-	// IsHead is set if no edit is left. Otherwise Waiting has their commits, as far as those are known, oldest first.
+	// IsHead is set if Cluster is the head. Waiting has the commits of the edits that are left, as far as those are known, oldest first.
 	IsHead  bool
 	Waiting []string
 
@@ -211,6 +211,7 @@ func (q Queue) newPart(kind Kind, fields []field) (Part, error) {
 		return part, nil
 	}
 
+	part.IsHead = false
 	cluster, err := edited.build()
 	if err != nil {
 		return Part{}, err

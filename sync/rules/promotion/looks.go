@@ -55,12 +55,7 @@ func (l looks) check(rulebook rules.Rules, request rules.Request, verdict rules.
 		var isOutdated bool
 		switch {
 		case slices.Contains(own.After, environment):
-			// A change that need not wait for the whole cluster's soak goes by a look from after its request.
-			soakEnd := other.Healthy.Add(own.Soak)
-			if !other.UpToDate || soakEnd.After(request.Now) {
-				soakEnd = l.askedAt[name]
-			}
-			isOutdated = !request.Edits.AreNone() && (isOld || seenAt.Before(soakEnd))
+			isOutdated = !request.Edits.AreNone() && (isOld || seenAt.Before(rulebook.FindSoakEnd(request, other)))
 		case own.Name != "" && environment == own.Name && !other.Unreadable:
 			isOutdated = seenAt.IsZero() || (isOld && len(own.Health.Checks) > 0)
 		}
