@@ -258,20 +258,26 @@ var (
 	}
 )
 
-// FindEditedInstruction returns an annotation that differs between two versions of a cluster, and whose effect depends on what AWS has.
-// For example, the end of quorate.dev/prune: "false" deletes whatever earlier commits have left behind. It returns "" if there is none.
-func FindEditedInstruction(before, after Cluster) string {
-	old, edited := before.Annotations(), after.Annotations()
-	owners := lists.UnionKeys(old, edited)
-	for _, name := range slices.Sorted(maps.Keys(clusterAnnotations)) {
-		key := annotationPrefix + name
-		differs := func(owner string) bool { return old[owner][key] != edited[owner][key] }
+// ListEditedInstructions returns the annotations that differ between two versions of a cluster, and whose effect depends on what AWS has.
+// For example, the end of quorate.dev/prune: "false" deletes whatever earlier commits have left behind.
+func ListEditedInstructions(before, after Cluster) []string {
+	return slices.DeleteFunc(ListEditedAnnotations(before.Annotations(), after.Annotations()), func(key string) bool {
+		return !clusterAnnotations[strings.TrimPrefix(key, annotationPrefix)].actsOnAWS
+	})
+}
 
-		if clusterAnnotations[name].actsOnAWS && slices.ContainsFunc(owners, differs) {
-			return key
+// ListEditedAnnotations returns the sorted names that differ, in any manifest, between two results of [Cluster.Annotations].
+func ListEditedAnnotations(before, after map[string]map[string]string) (keys []string) {
+	for _, owner := range lists.UnionKeys(before, after) {
+		for _, key := range lists.UnionKeys(before[owner], after[owner]) {
+			if before[owner][key] != after[owner][key] {
+				keys = append(keys, key)
+			}
 		}
 	}
-	return ""
+
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }
 
 // annotationValue returns the value of an annotation of the Cluster document, given its name without the prefix.

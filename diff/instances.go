@@ -27,6 +27,8 @@ type OldInstance struct {
 	LeftFromSurge bool
 	// NewType is the instance type of the replacement. It is empty if that is the same, or up to a mixed instances policy.
 	NewType string
+	// NewImage is the image of the replacement. It is empty if that is the same, or if the instance's own is unknown.
+	NewImage string `json:"-"`
 	// EnlargedVolumes lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
 	// instance can use the new size.
 	EnlargedVolumes []topology.Volume

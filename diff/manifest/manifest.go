@@ -27,6 +27,8 @@ type Set struct {
 	// Annotations holds the quorate.dev annotations, which the state store does not keep, by instance group name. The Cluster's
 	// annotations are under "".
 	Annotations map[string]map[string]string
+	// Completed is the Cluster with the defaults that kops has filled in. It is empty if they are unknown.
+	Completed string
 }
 
 // Parsed has the decoded documents of a [Set]. Cluster is nil if the set has none.
@@ -34,6 +36,8 @@ type Parsed struct {
 	Cluster map[string]any
 	Groups  map[string]map[string]any // by name
 	Objects map[string]map[string]any // by "APIVERSION KIND NAMESPACE/NAME", with a "+" for each earlier duplicate
+	// Completed is [Set.Completed], or nil. It is no manifest, so it has no edits.
+	Completed map[string]any
 }
 
 // Parse decodes the documents of a set, and gives them its annotations.
@@ -57,7 +61,17 @@ func Parse(m Set) Parsed {
 			}
 		}
 	}
+
+	if docs := Decode(m.Completed); len(docs) == 1 && docs[0]["kind"] == KindCluster {
+		parsed.Completed = docs[0]
+	}
 	return parsed
+}
+
+// CompletedIn returns [Set.Completed] from the state store files among the resources.
+func CompletedIn(resources topology.Topology) string {
+	file, _ := topology.Find[topology.StoreFile](resources, topology.StoreFile{Path: topology.CompletedSpec}.Ref())
+	return file.Content
 }
 
 // Decode parses the YAML documents in a file. At a parse error it stops and adds a placeholder object of an unknown

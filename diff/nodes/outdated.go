@@ -58,6 +58,11 @@ func findOldInstances(in diff.Input, group topology.AutoScalingGroup, options re
 		if group.Mixed.IsZero() && instance.InstanceType != "" && instance.InstanceType != template.InstanceType {
 			old[i].NewType = template.InstanceType
 		}
+
+		image := in.TemplateVersions[group.LaunchTemplate][instance.TemplateVersion].Content.Image
+		if instance.Outdated && image != "" && image != template.Image {
+			old[i].NewImage = template.Image
+		}
 	}
 
 	slices.SortFunc(old, func(a, b diff.OldInstance) int { return compareByAge(a.Instance, b.Instance) })

@@ -153,3 +153,20 @@ func TestOutdatedWorkersThatAreNotReplaced(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOldInstanceKnowsThatItGetsAnotherImage(t *testing.T) {
+	lt := difftest.Template("t3.medium")
+	g := difftest.Group(topology.Worker, lt)
+	resources := difftest.NewTopology(t, lt, g)
+	instance := topology.Instance{ID: "i-1", Group: g.Ref(), Template: "older", TemplateVersion: "1", State: "running"}
+
+	for launchedWith, want := range map[string]string{"ami-old": lt.Image, lt.Image: "", "": ""} {
+		version := topology.TemplateVersion{Content: topology.LaunchTemplate{Image: launchedWith}}
+		policy := diff.Policy{TemplateVersions: map[topology.Ref]map[string]topology.TemplateVersion{lt.Ref(): {"1": version}}}
+
+		plan := planner.Between(policy, resources, resources, []topology.Instance{instance})
+		if got := plan.Change(g.Ref()).Old[0].NewImage; got != want {
+			t.Errorf("launched with %q: NewImage = %q, want %q", launchedWith, got, want)
+		}
+	}
+}

@@ -26,9 +26,43 @@ type Commit struct {
 // Nothing from AWS enters. Otherwise a change that waits would hide another: while a scale-down from three workers to two waits for a
 // window, one to zero would terminate "the same" workers.
 func BetweenCommits(base, merged Commit) diff.Plan {
-	instances := launchInstances(base.Topology)
+	plan, _ := compareCommits(base, merged, launchInstances(base.Topology))
+	for i, change := range plan.Changes {
+		if disturbsFullGroup(change) {
+			plan.Changes[i].Effect = max(change.Effect, diff.Roll)
+		}
+	}
+	return plan
+}
+
+// AfterBase returns the plan from base to merged for the given instances, as if they had been launched from base and were healthy. It
+// says what a pull request alone does to a cluster of that size, and must not be applied.
+func AfterBase(base, merged Commit, instances []topology.Instance) (_ diff.Plan, launched []topology.Instance) {
+	for _, instance := range instances {
+		if group, found := topology.Find[topology.AutoScalingGroup](base.Topology, instance.Group); found {
+			template, _ := topology.Find[topology.LaunchTemplate](base.Topology, group.LaunchTemplate)
+			fresh := launchInstance(group)
+			fresh.InstanceType, fresh.KubernetesVersion = template.InstanceType, group.KubernetesVersion
+			fresh.ID, fresh.Launched, fresh.ReadyAfter = instance.ID, instance.Launched, instance.ReadyAfter
+			if slices.Contains(group.Zones, instance.Zone) {
+				fresh.Zone = instance.Zone
+			}
+			instance = fresh
+		}
+		launched = append(launched, instance)
+	}
+
+	plan, in := compareCommits(base, merged, launched)
+	if plan.Rotation.IsSet() {
+		plan.KeyRolls = PredictKeyRolls(in, plan, plan.Rotation)
+	}
+	return plan, launched
+}
+
+// compareCommits returns the plan, and what it was computed from.
+func compareCommits(base, merged Commit, instances []topology.Instance) (diff.Plan, diff.Input) {
 	if merged.Topology.Len() == 0 {
-		return diff.Teardown(base.Topology, instances)
+		return diff.Teardown(base.Topology, instances), diff.Input{}
 	}
 
 	policy := merged.Policy
@@ -39,18 +73,16 @@ func BetweenCommits(base, merged Commit) diff.Plan {
 	}
 
 	want := addons.SpareNodes(merged.Topology, base.Topology, "")
-	plan := Between(policy, want, withSharedResources(base.Topology, want), instances)
+	have := withSharedResources(base.Topology, want)
+	plan := Between(policy, want, have, instances)
 	for i := range plan.Changes {
 		countRefusal(&plan.Changes[i])
-		if disturbsFullGroup(plan.Changes[i]) {
-			plan.Changes[i].Effect = max(plan.Changes[i].Effect, diff.Roll)
-		}
 	}
 
 	plan.RecordRelaxedSettings(merged.Topology, merged.Policy.Rolling, base.Policy.Rolling)
 	plan.RecordInstructions(base.Topology, base.Instructions, merged.Instructions)
 	plan.ClassifySecurity(base.Manifests, merged.Manifests)
-	return plan
+	return plan, diff.Input{Policy: policy, Want: want, Have: have, Instances: instances}
 }
 
 // onlyVersion is the version of each launch template of a [Commit].
@@ -64,17 +96,7 @@ func launchInstances(cluster topology.Topology) (instances []topology.Instance) 
 			continue
 		}
 
-		instances = append(instances, topology.Instance{
-			ID:              group.Name,
-			Group:           group.Ref(),
-			Role:            group.Role,
-			Zone:            group.Zones[0],
-			Template:        group.Template,
-			TemplateVersion: onlyVersion,
-			State:           "running",
-			Lifecycle:       "InService",
-			Healthy:         true,
-		})
+		instances = append(instances, launchInstance(group))
 	}
 
 	for _, pool := range karpenter.ReadAddon(cluster).Pools() {
@@ -87,6 +109,24 @@ func launchInstances(cluster topology.Topology) (instances []topology.Instance) 
 		})
 	}
 	return instances
+}
+
+// launchInstance returns a healthy, up-to-date instance of a group.
+func launchInstance(group topology.AutoScalingGroup) topology.Instance {
+	instance := topology.Instance{
+		ID:              group.Name,
+		Group:           group.Ref(),
+		Role:            group.Role,
+		Template:        group.Template,
+		TemplateVersion: onlyVersion,
+		State:           "running",
+		Lifecycle:       "InService",
+		Healthy:         true,
+	}
+	if len(group.Zones) > 0 {
+		instance.Zone = group.Zones[0]
+	}
+	return instance
 }
 
 // withSharedResources returns have with the resources that want only refers to, such as an existing subnet. They are taken to exist.

@@ -5,54 +5,113 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// A headline names the main change of a plan, and counts the others.
-type headline struct {
-	main   string
-	others int
-}
+// maxHeadline leaves room for a prefix in the 300 characters that the record of a rollout keeps.
+const maxHeadline = 250
 
-// suffix returns what follows the main change, such as ", and 2 other changes".
-func (h headline) suffix() string {
-	if h.others == 0 {
-		return ""
-	}
-	return ", and " + printable.Count(h.others, "other change")
-}
+// Headline describes the plan's main edit in terms of the manifests, and names each other kind of edit, as in "upgrade Kubernetes from
+// 1.34.8 to 1.35.5, and change the node image". The result is a single printable line.
+func (p Plan) Headline() string { return p.ShortHeadline(maxHeadline) }
 
-// Headline names the plan's main change in terms of the manifests, and counts the others, as in "upgrade Kubernetes from 1.34.8 to
-// 1.35.5, and 2 other changes". The result is a single printable line.
-func (p Plan) Headline() string {
-	h := p.headline()
-	return printable.Line(h.main) + h.suffix()
-}
-
-// ShortHeadline is like [Plan.Headline], but shortens the main change so that the whole has at most limit characters.
+// ShortHeadline is like [Plan.Headline], with at most limit characters. The values of the main edit give way first. Only then are the
+// least disruptive kinds counted instead of named.
 func (p Plan) ShortHeadline(limit int) string {
 	h := p.headline()
-	return printable.Shorten(h.main, limit-len(h.suffix())) + h.suffix()
+	if len(h.others) == 0 {
+		suffix := h.suffix(0)
+		return printable.Shorten(h.main.text, limit-len(suffix)) + suffix
+	}
+
+	for named := len(h.others); named >= 0; named-- {
+		for _, main := range []string{h.main.text, h.main.brief()} {
+			if text := printable.Line(main + h.suffix(named)); utf8.RuneCountInString(text) <= limit {
+				return text
+			}
+		}
+	}
+	return printable.Shorten(h.main.brief(), limit-len(h.suffix(0))) + h.suffix(0)
+}
+
+// A headline has the main edit of a plan, and what else the plan does.
+type headline struct {
+	main edit
+	// others has one edit of each other kind, the most disruptive first.
+	others []edit
+	// alike counts the further edits of the main one's setting. unnamed counts the changes in AWS that no edit explains.
+	alike, unnamed int
+}
+
+func newHeadline(main edit, others []edit) headline {
+	h := headline{main: main}
+	for _, other := range others {
+		i := slices.IndexFunc(h.others, other.isSameKind)
+		switch {
+		case other.object != "" && other.isSameKind(main):
+			h.alike++
+		case i >= 0:
+			h.others[i].groups = slices.Concat(h.others[i].groups, other.groups)
+		default:
+			h.others = append(h.others, other)
+		}
+	}
+	return h
+}
+
+// suffix returns what follows the main edit, such as ", delete group batch, and change sshAccess and kubelet". It names so many of the
+// other kinds, and counts the rest.
+func (h headline) suffix(named int) string {
+	var clauses []string
+	if h.alike > 0 {
+		clauses = append(clauses, fmt.Sprintf("%d more like it", h.alike))
+	}
+
+	var objectsByVerb orderedGroups[string, string]
+	for _, other := range h.others[:named] {
+		objectsByVerb.add(other.verb, other.describeObject())
+	}
+	for verb, objects := range objectsByVerb.all() {
+		clauses = append(clauses, verb+" "+printable.JoinWithAnd(objects))
+	}
+
+	if counted := h.unnamed + len(h.others) - named; counted > 0 {
+		clauses = append(clauses, printable.Count(counted, "other change"))
+	}
+	if len(clauses) == 0 {
+		return ""
+	}
+
+	clauses[len(clauses)-1] = "and " + clauses[len(clauses)-1]
+	return ", " + strings.Join(clauses, ", ")
 }
 
 func (p Plan) headline() headline {
+	edits := p.listEdits()
 	if text := p.rotationHeadline(); text != "" {
-		return headline{main: text, others: len(p.manifestPhrases())}
+		return newHeadline(edit{text: text}, append(edits, p.annotationEdits()...))
 	}
 	if text := p.describeAsWhole(); text != "" {
-		return headline{main: text}
+		return headline{main: edit{text: text}}
 	}
-	if phrases := p.manifestPhrases(); len(phrases) > 0 {
-		return headline{main: phrases[0], others: len(phrases) - 1}
+
+	// A stop or a start resizes every group, which is no edit beside it.
+	if text := p.describeOperation(); text != "" {
+		return newHeadline(edit{text: text}, slices.DeleteFunc(edits, func(e edit) bool { return e.verb == resizeVerb }))
 	}
-	return p.resourceHeadline()
+
+	// An annotation alone says less than its effect, such as "replace the nodes of group batch".
+	if len(edits) == 0 {
+		return p.resourceHeadline()
+	}
+	return newHeadline(edits[0], append(edits[1:], p.annotationEdits()...))
 }
 
-// describeAsWhole returns the headline of a plan that is empty, or that does one thing to the whole cluster. It returns "" for any
-// other plan.
+// describeAsWhole returns the headline of a plan that is empty, or that creates or deletes the cluster. It returns "" for any other plan.
 func (p Plan) describeAsWhole() string {
 	switch {
 	case len(p.Lines) == 0 && len(p.Security) > 0:
@@ -64,13 +123,22 @@ func (p Plan) describeAsWhole() string {
 	case p.DeletesCluster:
 		return "delete the cluster"
 	case p.anyChange(diff.Change.RestoresEtcd):
-		return "restore etcd from " + p.Lines[0].Change.Fields[0].Want
-	case p.anyChange(diff.Change.Stops):
-		return "stop the cluster"
+		return "" // it may create all volumes and groups of the control plane again
 	case p.createsCluster():
 		return p.describeNewCluster()
 	case p.NeverStarted && p.anyChange(createsControlPlaneGroup):
 		return "finish creating the cluster" // an earlier reconcile has created the etcd volumes
+	}
+	return ""
+}
+
+// describeOperation returns the main change of a plan that restores, stops or starts the cluster, and "" for any other plan.
+func (p Plan) describeOperation() string {
+	switch {
+	case p.anyChange(diff.Change.RestoresEtcd):
+		return "restore etcd from " + p.Lines[0].Change.Fields[0].Want
+	case p.anyChange(diff.Change.Stops):
+		return "stop the cluster"
 	case p.anyChange(startsControlPlane):
 		return "start the cluster"
 	}
@@ -167,7 +235,7 @@ func (p Plan) resourceHeadline() headline {
 		}
 	}
 	if len(changes) == 0 {
-		return headline{main: "the manifests cannot be applied"}
+		return headline{main: edit{text: "the manifests cannot be applied"}}
 	}
 
 	// The main change includes all that do the same to resources of the same kind.
@@ -186,7 +254,7 @@ func (p Plan) resourceHeadline() headline {
 	} else if len(names) == 1 {
 		object = kindName(main.Ref.Kind) + " " + shortenValue(names[0])
 	}
-	return headline{main: p.describeAction(main) + " " + object, others: len(changes) - len(names)}
+	return headline{main: edit{text: p.describeAction(main) + " " + object}, unnamed: len(changes) - len(names)}
 }
 
 // importance ranks a change for the headline: the more it disrupts, the higher. A new resource ranks above an update, because

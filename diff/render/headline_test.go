@@ -41,7 +41,7 @@ func stored(spec, etcdVersion string) []topology.Resource {
 	return files
 }
 
-func TestTheHeadlineNamesTheMainEditAndCountsTheOthers(t *testing.T) {
+func TestTheHeadlineNamesTheMainEditAndEachOtherKind(t *testing.T) {
 	const etcdUpgrade = "etcd is upgraded from 3.5.31 to 3.6.12."
 	for name, c := range map[string]struct {
 		have, want  string
@@ -52,7 +52,7 @@ func TestTheHeadlineNamesTheMainEditAndCountsTheOthers(t *testing.T) {
 			have:        "{channel: alpha, kubernetesVersion: v1.33.4}",
 			want:        "{channel: stable, kubernetesVersion: v1.34.3, sshKeyName: ops}",
 			etcdVersion: "3.5.31",
-			headline:    "upgrade Kubernetes from 1.33.4 to 1.34.3, and 2 other changes",
+			headline:    "upgrade Kubernetes from 1.33.4 to 1.34.3, and change channel and sshKeyName",
 		},
 		"an upgrade with a new default of etcd": {
 			have:        "{kubernetesVersion: v1.33.4}",
@@ -64,7 +64,7 @@ func TestTheHeadlineNamesTheMainEditAndCountsTheOthers(t *testing.T) {
 			have:        "{channel: alpha, etcdClusters: [{name: main}, {name: events}]}",
 			want:        "{channel: stable, etcdClusters: [{name: main, version: 3.6.12}, {name: events, version: 3.6.12}]}",
 			etcdVersion: "3.6.12",
-			headline:    "upgrade etcd from 3.5.31 to 3.6.12, and 1 other change",
+			headline:    "upgrade etcd from 3.5.31 to 3.6.12, and change channel",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,11 +99,11 @@ func TestTheHeadlineNamesTheMostDisruptiveChange(t *testing.T) {
 	}
 
 	for want, changes := range map[string][]diff.Change{
-		"delete group batch, and 1 other change":                     {resize, remove},
-		"change kubelet.maxPods from 110 to 200, and 1 other change": {resize, edit, roll},
-		"resize group nodes from 1 to 1–3 nodes, and 1 other change": {edit, resize},
-		"replace the nodes of group batch, and 1 other change":       {change(diff.Create, topology.KindSubnet, "a"), roll},
-		"delete NAT gateway a, and 1 other change":                   {roll, change(diff.Delete, topology.KindNATGateway, "a")},
+		"delete group batch, and resize group nodes":                     {resize, remove},
+		"change kubelet.maxPods from 110 to 200, and resize group nodes": {resize, edit, roll},
+		"resize group nodes from 1 to 1–3 nodes, and change kubelet":     {edit, resize},
+		"replace the nodes of group batch, and 1 other change":           {change(diff.Create, topology.KindSubnet, "a"), roll},
+		"delete NAT gateway a, and 1 other change":                       {roll, change(diff.Delete, topology.KindNATGateway, "a")},
 		"create 2 DNS records, and 2 other changes": {
 			change(diff.InPlace, topology.KindIAMRole, "a"),
 			change(diff.InPlace, topology.KindIAMRole, "b"),
@@ -121,12 +121,66 @@ func TestTheHeadlineNamesTheMostDisruptiveChange(t *testing.T) {
 	}
 }
 
-func TestAShortHeadlineKeepsTheCount(t *testing.T) {
-	plan := planOf(t, stored("{}", ""), stored("{channel: 'https://example.com/channels/stable', dnsZone: a}", ""))
+func TestAShortHeadlineGivesUpValuesBeforeKinds(t *testing.T) {
+	plan := planOf(t, stored("{}", ""), stored("{channel: stable, dnsZone: a, kubelet: {maxPods: 9, logLevel: 1}, networkCIDR: b}", ""))
 
-	const want = "set channel to…, and 1 other change"
-	if got := plan.ShortHeadline(40); got != want {
-		t.Errorf("ShortHeadline(40) = %q, want %q", got, want)
+	for limit, want := range map[int]string{
+		80: "set channel to stable, and change dnsZone, kubelet and networkCIDR",
+		60: "change channel, and change dnsZone, kubelet and networkCIDR",
+		55: "change channel, change dnsZone, and 2 other changes",
+		30: "change…, and 3 other changes",
+	} {
+		if got := plan.ShortHeadline(limit); got != want {
+			t.Errorf("ShortHeadline(%d) = %q, want %q", limit, got, want)
+		}
+	}
+}
+
+func TestTheHeadlineNamesWhatNoSettingShows(t *testing.T) {
+	template := topology.LaunchTemplate{Name: "nodes"}.Ref()
+	nodes := topology.AutoScalingGroup{Name: "nodes", LaunchTemplate: template}
+	launch := func(field string) diff.Change {
+		return diff.Change{Ref: template, Effect: diff.InPlace, Fields: []diff.FieldChange{{Path: field, Have: "ami-1", Want: "owner/noble-2"}}}
+	}
+	edit := func(have, want string) diff.Change {
+		return planOf(t, stored(have, ""), stored(want, "")).Lines[0].Change
+	}
+
+	roll := diff.Change{Ref: nodes.Ref(), Effect: diff.Roll, Have: nodes, Want: nodes, Old: []diff.OldInstance{{Outdated: true}}}
+	halfway := roll
+	halfway.Old = []diff.OldInstance{{Outdated: true, NewImage: "owner/noble-2"}}
+	stop := diff.Change{Ref: nodes.Ref(), Effect: diff.InPlace, Have: nodes, Want: nodes, Fields: []diff.FieldChange{{Path: diff.StopField}, {Path: "max"}}}
+	upgrade := edit("{kubernetesVersion: 1.34.2}", "{kubernetesVersion: 1.34.9}")
+
+	const upgrades = "upgrade Kubernetes from 1.34.2 to 1.34.9"
+	for name, c := range map[string]struct {
+		changes     []diff.Change
+		annotations []string
+		want        string
+	}{
+		"a refreshed image": {
+			changes: []diff.Change{upgrade, launch("image"), roll}, annotations: []string{"quorate.dev/refresh-image"},
+			want: upgrades + ", and change the node image",
+		},
+		"a followed image":        {changes: []diff.Change{launch("image"), roll}, want: "change the node image of group nodes to noble-2"},
+		"an image in mid-rollout": {changes: []diff.Change{upgrade, halfway}, want: upgrades + ", and change the node image"},
+		"a new SSH key":           {changes: []diff.Change{upgrade, launch("keyPair"), roll}, want: upgrades + ", and change the SSH key"},
+		"an edit beside a stop":   {changes: []diff.Change{stop, edit("{}", "{dnsZone: a}")}, want: "stop the cluster, and change dnsZone"},
+		"more edits of one block": {changes: []diff.Change{edit("{}", "{cloudLabels: {a: b, c: d}}")}, want: "set cloudLabels.a to b, and 1 more like it"},
+		"an annotation": {
+			changes: []diff.Change{upgrade}, annotations: []string{"quorate.dev/confirm", "quorate.dev/roll-at"},
+			want: upgrades + ", and change quorate.dev/roll-at",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan := Plan{EditedAnnotations: c.annotations}
+			for _, change := range c.changes {
+				plan.Lines = append(plan.Lines, Line{Change: change})
+			}
+			if got := plan.Headline(); got != c.want {
+				t.Errorf("the headline is %q, want %q", got, c.want)
+			}
+		})
 	}
 }
 

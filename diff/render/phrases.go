@@ -20,55 +20,97 @@ const (
 	maxValueLength = 60
 )
 
-const machineTypeSetting = "spec.machineType"
+const (
+	machineTypeSetting = "spec.machineType"
+	imageSetting       = "spec.image"
+)
 
 // addonsFile is the state store file in which kops keeps the Kubernetes objects that are among the manifests.
 var addonsFile = topology.StoreFile{Path: "clusteraddons/default"}.Ref()
 
-// manifestPhrases returns one phrase for each edit of the manifests. The most disruptive comes first, because a headline names
-// only that one.
-func (p Plan) manifestPhrases() []string {
+// An edit is one thing that a plan does, in terms of the manifests.
+type edit struct {
+	// text describes it with its values, as in "change machineType of group nodes from t3.large to m5.large".
+	text string
+	// verb and object name its kind, as in "change machineType". An edit of whole groups has those instead of an object.
+	verb, object string
+	groups       []string
+}
+
+// The verbs and objects that several edits share.
+const (
+	changeVerb  = "change"
+	resizeVerb  = "resize"
+	imageObject = "the node image"
+)
+
+// editOf returns an edit that has no values to show.
+func editOf(verb, object string) edit {
+	return edit{text: verb + " " + object, verb: verb, object: object}
+}
+
+func (e edit) isSameKind(other edit) bool { return e.verb == other.verb && e.object == other.object }
+
+func (e edit) describeObject() string {
+	if e.object == "" {
+		return formatGroupNames(e.groups)
+	}
+	return e.object
+}
+
+// brief returns the edit without its values.
+func (e edit) brief() string {
+	if e.verb == "" {
+		return e.text
+	}
+	return e.verb + " " + e.describeObject()
+}
+
+// listEdits returns the edits of the manifests, apart from annotations. The most disruptive comes first, because a headline shows only
+// the values of that one.
+func (p Plan) listEdits() []edit {
 	disruptive, others := lists.Partition(p.listEditedSettings(), p.replacesNodesFor)
 
-	phrases := slices.Concat(
-		p.memberPhrases(),
-		p.versionPhrases(),
-		p.deletedGroupPhrases(),
-		p.unfinishedTypePhrases(),
-		settingPhrases(disruptive),
-		p.addedGroupPhrases(),
-		p.resizedGroupPhrases(),
-		settingPhrases(others),
+	edits := slices.Concat(
+		p.memberEdits(),
+		p.versionEdits(),
+		p.deletedGroupEdits(),
+		p.unfinishedTypeEdits(),
+		settingEdits(disruptive),
+		p.imageEdits(),
+		p.sshKeyEdits(),
+		p.addedGroupEdits(),
+		p.resizedGroupEdits(),
+		settingEdits(others),
 	)
 	if p.anyChange(func(c diff.Change) bool { return c.Ref == addonsFile }) {
-		phrases = append(phrases, "change the addon objects")
+		edits = append(edits, editOf(changeVerb, "the addon objects"))
 	}
-	return phrases
+	return edits
 }
 
-// A phraseList merges the groups that get the same change into one phrase.
-type phraseList struct {
-	groups orderedGroups[phraseFrame, string]
+// An editList merges the groups that get the same change into one edit.
+type editList struct {
+	groups orderedGroups[editFrame, string]
 }
 
-// A phraseFrame is the text before and after the names of the groups.
-type phraseFrame struct {
-	before string
-	after  string
+// An editFrame is the kind of an edit, and its text before and after the names of the groups.
+type editFrame struct {
+	verb, object  string
+	before, after string
 }
 
-// add records a phrase for one group. For the Cluster, group is empty.
-func (l *phraseList) add(before, group, after string) {
-	l.groups.add(phraseFrame{before: before, after: after}, group)
-}
+// add records an edit of one group. For the Cluster, group is empty.
+func (l *editList) add(frame editFrame, group string) { l.groups.add(frame, group) }
 
-// phrases returns the merged phrases in the order in which they were first added.
-func (l *phraseList) phrases() []string {
-	var phrases []string
+// edits returns the merged edits in the order in which they were first added.
+func (l *editList) edits() []edit {
+	var edits []edit
 	for frame, names := range l.groups.all() {
-		phrases = append(phrases, frame.before+formatGroupNames(names)+frame.after)
+		text := frame.before + formatGroupNames(names) + frame.after
+		edits = append(edits, edit{text: text, verb: frame.verb, object: frame.object, groups: names})
 	}
-	return phrases
+	return edits
 }
 
 func formatGroupNames(names []string) string {
@@ -83,20 +125,22 @@ func formatGroupNames(names []string) string {
 	return "groups " + strings.Join(names, " and ")
 }
 
-func (p Plan) deletedGroupPhrases() []string {
-	var list phraseList
+func (p Plan) deletedGroupEdits() []edit {
+	deletion := editFrame{verb: "delete", before: "delete "}
+
+	var list editList
 	for _, line := range p.Lines {
 		change := line.Change
 		if change.DeletesNodePool() {
-			list.add("delete ", change.Ref.Name, "")
+			list.add(deletion, change.Ref.Name)
 		} else if group, isGroup := change.Have.(topology.AutoScalingGroup); isGroup && change.Want == nil {
-			list.add("delete ", groupName(group), "")
+			list.add(deletion, groupName(group))
 		}
 	}
-	return list.phrases()
+	return list.edits()
 }
 
-func (p Plan) addedGroupPhrases() []string {
+func (p Plan) addedGroupEdits() []edit {
 	var namesBySize orderedGroups[string, string]
 	for _, line := range p.Lines {
 		group, isGroup := line.Change.Want.(topology.AutoScalingGroup)
@@ -111,26 +155,27 @@ func (p Plan) addedGroupPhrases() []string {
 		namesBySize.add(size, groupName(group))
 	}
 
-	var phrases []string
+	var edits []edit
 	for size, names := range namesBySize.all() {
 		if len(names) > 1 {
 			size += " each"
 		}
-		phrases = append(phrases, "add "+formatGroupNames(names)+" ("+size+")")
+		edits = append(edits, edit{text: "add " + formatGroupNames(names) + " (" + size + ")", verb: "add", groups: names})
 	}
-	return phrases
+	return edits
 }
 
-func (p Plan) resizedGroupPhrases() []string {
-	var list phraseList
+func (p Plan) resizedGroupEdits() []edit {
+	var list editList
 	for _, line := range p.Lines {
 		change := line.Change
 		if change.Ref.Kind == topology.KindAutoScalingGroup && changesSize(change) {
 			want, have := groupSides(change)
-			list.add("resize ", groupName(want), " from "+formatGroupSize(have)+" to "+countRange(want.Min, want.Max, "node"))
+			sizes := " from " + formatGroupSize(have) + " to " + countRange(want.Min, want.Max, "node")
+			list.add(editFrame{verb: resizeVerb, before: "resize ", after: sizes}, groupName(want))
 		}
 	}
-	return list.phrases()
+	return list.edits()
 }
 
 func changesSize(c diff.Change) bool { return c.Has("min") || c.Has("max") }
@@ -142,9 +187,9 @@ func formatGroupSize(g topology.AutoScalingGroup) string {
 	return fmt.Sprintf("%d–%d", g.Min, g.Max)
 }
 
-// unfinishedTypePhrases describes the changes of the instance type that the state store already has, and some instances do not.
-func (p Plan) unfinishedTypePhrases() []string {
-	var list phraseList
+// unfinishedTypeEdits describes the changes of the instance type that the state store already has, and some instances do not.
+func (p Plan) unfinishedTypeEdits() []edit {
+	var list editList
 	for _, line := range p.Lines {
 		i := slices.IndexFunc(line.Change.Old, func(old diff.OldInstance) bool { return old.NewType != "" })
 		if i < 0 {
@@ -154,10 +199,77 @@ func (p Plan) unfinishedTypePhrases() []string {
 		group, _ := groupSides(line.Change)
 		if _, isEdited := p.findSetting(groupName(group), machineTypeSetting); !isEdited {
 			old := line.Change.Old[i]
-			list.add("change machineType of ", groupName(group), " from "+old.InstanceType+" to "+shortenValue(old.NewType))
+			types := " from " + old.InstanceType + " to " + shortenValue(old.NewType)
+			list.add(editFrame{verb: changeVerb, object: "machineType", before: "change machineType of ", after: types}, groupName(group))
 		}
 	}
-	return list.phrases()
+	return list.edits()
+}
+
+// imageEdits describes the new AMIs that no edit of spec.image shows: those of quorate.dev/refresh-image and quorate.dev/follow-image,
+// and those that the state store already has, and some instances do not.
+func (p Plan) imageEdits() []edit {
+	launched := map[topology.Ref]string{} // by launch template
+	for _, line := range p.Lines {
+		if image := line.Change.Field("image"); image != nil && line.Change.Ref.Kind == topology.KindLaunchTemplate {
+			launched[line.Change.Ref] = image.Want
+		}
+	}
+
+	var list editList
+	for _, line := range p.Lines {
+		group, _ := groupSides(line.Change)
+		image := launched[group.LaunchTemplate]
+		for _, old := range line.Change.Old {
+			image = cmp.Or(image, old.NewImage)
+		}
+		if image == "" {
+			continue
+		}
+
+		if _, isEdited := p.findSetting(groupName(group), imageSetting); !isEdited {
+			after := " to " + shortenValue(path.Base(image))
+			list.add(editFrame{verb: changeVerb, object: imageObject, before: "change the node image of ", after: after}, groupName(group))
+		}
+	}
+	return list.edits()
+}
+
+// sshKeyEdits describes a new SSHCredential, which is no setting of the Cluster.
+func (p Plan) sshKeyEdits() []edit {
+	hasNewKey := func(c diff.Change) bool { return c.Ref.Kind == topology.KindLaunchTemplate && c.Has("keyPair") }
+	if !p.anyChange(hasNewKey) {
+		return nil
+	}
+	if _, isNamed := p.findSetting("", "spec.sshKeyName"); isNamed {
+		return nil
+	}
+	return []edit{editOf(changeVerb, "the SSH key")}
+}
+
+// annotationEdits names the edited annotations, without those whose effect another edit describes.
+func (p Plan) annotationEdits() []edit {
+	var edits []edit
+	for _, name := range p.EditedAnnotations {
+		isDescribed := false
+		switch strings.TrimPrefix(name, "quorate.dev/") {
+		case "confirm", "paused": // they only say when the other edits are applied
+			isDescribed = true
+		case "refresh-image":
+			isDescribed = len(p.imageEdits()) > 0
+		case "kops-version":
+			isDescribed = p.kopsVersionChange().isSet()
+		case "replace-volume":
+			isDescribed = p.anyChange(replacesMember)
+		case "rotate-keys":
+			isDescribed = p.Rotation.IsSet()
+		}
+
+		if !isDescribed {
+			edits = append(edits, editOf(changeVerb, name))
+		}
+	}
+	return edits
 }
 
 // changedSettings returns the manifest fields that differ from the state store: the Cluster's first, then by group.
@@ -181,7 +293,7 @@ func (p Plan) findSetting(group, field string) (diff.Setting, bool) {
 	return diff.Setting{}, false
 }
 
-// listEditedSettings returns the changed fields of existing manifests, without those that another phrase covers. Images and
+// listEditedSettings returns the changed fields of existing manifests, without those that another edit covers. Images and
 // instance types come first.
 func (p Plan) listEditedSettings() []diff.Setting {
 	var instanceSettings, others []diff.Setting
@@ -195,7 +307,7 @@ func (p Plan) listEditedSettings() []diff.Setting {
 				continue
 			}
 
-			if setting.Path == "spec.image" || setting.Path == machineTypeSetting {
+			if setting.Path == imageSetting || setting.Path == machineTypeSetting {
 				instanceSettings = append(instanceSettings, setting)
 			} else {
 				others = append(others, setting)
@@ -235,32 +347,41 @@ func (p Plan) replacesNodesFor(setting diff.Setting) bool {
 	})
 }
 
-func settingPhrases(settings []diff.Setting) []string {
-	var list phraseList
+func settingEdits(settings []diff.Setting) []edit {
+	var list editList
 	for _, setting := range settings {
 		field := strings.TrimPrefix(setting.Path, "spec.")
+
+		// All fields of a block, such as kubelet, are one kind.
+		block, _, _ := strings.Cut(field, ".")
+		frame := editFrame{verb: changeVerb, object: block}
+		if setting.Path == imageSetting {
+			frame.object = imageObject
+		}
+
 		if setting.Group != "" {
 			field += " of "
 		}
-		if setting.Path == "spec.image" && setting.Have != "" && setting.Want != "" {
+		if setting.Path == imageSetting && setting.Have != "" && setting.Want != "" {
 			setting.Have, setting.Want = trimSharedWords(path.Base(setting.Have), path.Base(setting.Want))
 		}
 
 		switch {
 		case setting.Want == "":
-			list.add("remove "+field, setting.Group, "")
+			frame.before = "remove " + field
 		case setting.IsOpaque() && setting.Have == "":
-			list.add("set "+field, setting.Group, "")
+			frame.before = "set " + field
 		case setting.IsOpaque():
-			list.add("change "+field, setting.Group, "")
+			frame.before = "change " + field
 		case setting.Have == "":
-			list.add("set "+field, setting.Group, " to "+shortenValue(setting.Want))
+			frame.before, frame.after = "set "+field, " to "+shortenValue(setting.Want)
 		default:
 			have, want := truncateValues(setting.Have, setting.Want, maxValueLength)
-			list.add("change "+field, setting.Group, " from "+have+" to "+want)
+			frame.before, frame.after = "change "+field, " from "+have+" to "+want
 		}
+		list.add(frame, setting.Group)
 	}
-	return list.phrases()
+	return list.edits()
 }
 
 // trimSharedWords shortens two image names that differ only in their last word, which is usually the date of the build.
@@ -275,10 +396,9 @@ func trimSharedWords(have, want string) (shortHave, shortWant string) {
 
 func shortenValue(value string) string { return printable.Shorten(value, maxValueLength) }
 
-// memberPhrases returns phrases for the plan's one-line description. They name the control-plane nodes that move to another zone,
-// and count the etcd volumes that are replaced within their zone.
-func (p Plan) memberPhrases() []string {
-	var phrases []string
+// memberEdits names the control-plane nodes that move to another zone, and counts the etcd volumes that are replaced within their zone.
+func (p Plan) memberEdits() []edit {
+	var edits []edit
 	withinZone := 0
 	for _, line := range p.Lines {
 		member := line.Change.Member
@@ -287,14 +407,15 @@ func (p Plan) memberPhrases() []string {
 		}
 
 		if line.Change.Has("zone") {
-			phrases = append(phrases, fmt.Sprintf("move the control-plane node in %s to %s", member.From.Zones[0], member.To.Zones[0]))
+			text := fmt.Sprintf("move the control-plane node in %s to %s", member.From.Zones[0], member.To.Zones[0])
+			edits = append(edits, edit{text: text, verb: "move", object: "a control-plane node"})
 		} else {
 			withinZone++
 		}
 	}
 
 	if withinZone > 0 {
-		phrases = append(phrases, "replace "+printable.Count(withinZone, "etcd volume"))
+		edits = append(edits, editOf("replace", printable.Count(withinZone, "etcd volume")))
 	}
-	return slices.Compact(phrases) // the volumes of one node move together
+	return slices.CompactFunc(edits, func(a, b edit) bool { return a.text == b.text }) // the volumes of one node move together
 }

@@ -34,6 +34,8 @@ type Plan struct {
 	Rotation diff.KeyRotation
 	// OnlyDrift is set if every change corrects drift that needs no confirmation.
 	OnlyDrift bool
+	// EditedAnnotations has the sorted names of the quorate.dev annotations that are added, changed or removed in any manifest.
+	EditedAnnotations []string
 
 	// Blockers lists what the plan would wait for if it started now. A blocker may also appear in Warnings.
 	Blockers  []string

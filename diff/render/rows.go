@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 )
 
-// This file has the texts of the rows that [Summarize] puts together. The Availability row is in availability.go.
+// This file has the texts of the rows that [Summarize] puts together. The Risk and Availability rows have files of their own.
 
 // listRefusals returns one line for each distinct reason among the forbidden changes, with the resources that it applies to.
 func (p Plan) listRefusals() []string {
@@ -28,60 +28,6 @@ func (p Plan) listRefusals() []string {
 		lines = append(lines, printable.JoinFirst(refs, 1, ", ")+": "+reason)
 	}
 	return lines
-}
-
-var riskMeanings = map[diff.Risk]string{
-	diff.RiskMetadata:    "only tags change",
-	diff.RiskInPlace:     "no running node is touched",
-	diff.RiskRolling:     "workers can be replaced or terminated",
-	diff.RiskQuorum:      "etcd members are replaced or added",
-	diff.RiskDestructive: "something that may be in use is removed",
-}
-
-const seeBlockers = "⚠ would not finish now: see Blockers"
-
-// riskLines returns the lines of the Risk row. They repeat the warnings from later rows that a reviewer must not miss.
-func (p Plan) riskLines() []string {
-	var lines []string
-	if len(p.Security) > 0 {
-		lines = append(lines, fmt.Sprintf("⚠ %s, %s: review the security changes below", diff.RiskSecurity, p.Risk))
-	}
-	if len(p.Security) == 0 || p.IndirectRisk != "" {
-		lines = append(lines, p.riskLine())
-	}
-
-	if p.Irreversible() {
-		lines = append(lines, "⚠ cannot be undone")
-	}
-	if len(p.listBlockers()) > 0 {
-		lines = append(lines, seeBlockers)
-	}
-	return lines
-}
-
-func (p Plan) riskLine() string {
-	switch {
-	case p.Risk == diff.RiskNothing:
-		return ""
-	case p.IndirectRisk != "":
-		return fmt.Sprintf("%s: %s, which replaces no node but needs the approvals of a roll", p.Risk, p.IndirectRisk)
-	case p.anyChange(replacesMember):
-		return fmt.Sprintf("%s, %s: etcd members get empty volumes", p.Risk, diff.RiskQuorum)
-	case p.Risk == diff.RiskInPlace && p.anyChange(relabelsInstances):
-		return fmt.Sprintf("%s: running nodes only get new tags or labels", p.Risk)
-	case p.onlyRestoresTemplates():
-		return fmt.Sprintf("%s: the launch template of future nodes changes", p.Risk)
-	}
-	return fmt.Sprintf("%s: %s", p.Risk, riskMeanings[p.Risk])
-}
-
-// onlyRestoresTemplates reports whether the plan does nothing but give groups the launch templates back that their nodes run.
-func (p Plan) onlyRestoresTemplates() bool {
-	doesMore := func(c diff.Change) bool {
-		isRestore := c.RestoresTemplate() && len(c.Fields) == 1
-		return !isRestore && c.Ref.Kind != topology.KindLaunchTemplate
-	}
-	return p.anyChange(diff.Change.RestoresTemplate) && !p.anyChange(doesMore)
 }
 
 // isOutage reports whether the plan takes the whole cluster down, by deleting it or scaling it to zero.
@@ -120,6 +66,9 @@ func (p Plan) replacesNothingLine() string {
 	}
 	if p.anyChange(diff.Change.Relabels) {
 		return "No node is replaced."
+	}
+	if p.IndirectRisk == diff.LaterEffect {
+		return "No nodes, as AWS is now."
 	}
 	return "No nodes."
 }

@@ -40,7 +40,7 @@ func TestTheRowsOfTagsAndLabels(t *testing.T) {
 		"a security finding does not hide why a label is rolling": {
 			plan: Plan{Lines: relabel, Risk: diff.RiskRolling, IndirectRisk: diff.OverwrittenLabel, Security: []security.Finding{{}}},
 			row:  "Risk",
-			want: []string{"⚠ security, rolling: review the security changes below", "rolling: " + needsApprovals},
+			want: []string{"⚠ security, rolling: " + needsApprovals + "; review the security changes below"},
 		},
 		"a tag of a role changes no access": {
 			plan: Plan{Lines: update(topology.KindIAMRole, "tags[cost-center]")},

@@ -40,8 +40,8 @@ func (v versionChange) verb() string {
 	return "upgrade"
 }
 
-// versionPhrases returns the headline phrases for new versions of Kubernetes, etcd and kops.
-func (p Plan) versionPhrases() []string {
+// versionEdits describes new versions of Kubernetes, etcd and kops.
+func (p Plan) versionEdits() []edit {
 	kubernetes := p.kubernetesVersionChange()
 	kops := p.kopsVersionChange()
 
@@ -52,13 +52,15 @@ func (p Plan) versionPhrases() []string {
 		etcd = nil
 	}
 
-	var phrases []string
+	var edits []edit
 	for _, change := range slices.Concat([]versionChange{kubernetes}, etcd, []versionChange{kops}) {
 		if change.isSet() {
-			phrases = append(phrases, fmt.Sprintf("%s %s from %s to %s", change.verb(), change.component, change.from, change.to))
+			described := editOf(change.verb(), change.component)
+			described.text += " from " + change.from + " to " + change.to
+			edits = append(edits, described)
 		}
 	}
-	return phrases
+	return edits
 }
 
 // kubernetesVersionChange returns the whole upgrade that the manifests ask for, even if this plan is only one step of it.

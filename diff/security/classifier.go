@@ -75,7 +75,7 @@ func (e fieldEdit) classify(rule fieldRule) []Finding {
 
 // toFindings applies the rule to the edit as a whole, and returns one finding or none.
 func (e fieldEdit) toFindings(rule fieldRule) []Finding {
-	if rule.category == harmless || (e.isNewCluster && !e.mayOpen(rule)) {
+	if rule.category == harmless || (e.isNewCluster && !e.mayOpen(rule)) || e.keepsDefault() {
 		return nil
 	}
 

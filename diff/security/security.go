@@ -1,6 +1,6 @@
 // Package security finds the edits of a cluster's manifests that a reviewer must see because they can widen access. Start with
-// [Classify] and the table in rules.go, which says what is free. Everything else is a finding, also if it is new. exposure.go judges
-// security group rules in AWS instead of manifests.
+// [Classify] and the table in rules.go, which says what is free. Everything else is a finding, also if it is new. defaults.go exempts
+// the values that kops uses anyway. exposure.go judges security group rules in AWS instead of manifests.
 //
 // Where the direction of an edit can be decided, narrowing is harmless. Text that is not plain is a finding and not an error,
 // because kops accepts it. Comparing kops's output instead would miss the flags that nodeup builds on the node.
@@ -65,6 +65,11 @@ var categories = []string{
 // Classify returns the findings between the applied and the wanted manifests, according to [fieldRules]. If have has no Cluster
 // document, the cluster is new. The caller shortens the summaries, and sorts the findings.
 func Classify(have, want manifest.Parsed) (findings []Finding) {
+	// The findings of a new cluster are to list only what its manifests ask for.
+	if have.Cluster != nil && len(have.Groups) > 0 {
+		have.Groups, want.Groups = withGroupDefaults(have.Groups), withGroupDefaults(want.Groups)
+	}
+
 	cluster := classifier{kind: manifest.KindCluster, title: manifest.KindCluster, isNewCluster: have.Cluster == nil, have: have, want: want}
 	if cluster.isNewCluster && want.Cluster != nil {
 		findings = append(findings, Finding{Category: newCluster, Summary: "The cluster is new", Path: manifest.KindCluster})

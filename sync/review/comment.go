@@ -127,6 +127,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 			plan.summary.Add("Needs", res.describeNeeds())
 		}
 		plan.summary.Add("Starts", res.describeStart(plan)...)
+		plan.summary.Add("Also pending", plan.pending)
 		if plan.hasEffect() && len(plan.confirmedRisks) > 0 {
 			plan.summary.AddRisk("⚠ adds a " + slices.Max(plan.confirmedRisks).String() + " confirmation")
 		}
@@ -148,7 +149,6 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	for _, note := range notes {
 		fmt.Fprintf(b, "\n%s\n", render.EscapeProse(printable.Shorten(note, maxNote)))
 	}
-	writeWholePlans(b, plans)
 	res.writeOverrides(b, plans)
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/desired/layout"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -66,6 +67,9 @@ type fakeEnv struct {
 	stores map[string]bool
 	// observe returns the state of a cluster in AWS. If it is nil, the account is empty.
 	observe func(c desired.Cluster) (actual.State, error)
+
+	// prices is empty unless plans are to have a cost.
+	prices prices.Table
 
 	// preflightErr fails the preflight of each plan's base branch, which is the second.
 	preflightErr error
@@ -380,7 +384,7 @@ func (d *fakeEnv) planCluster(ctx context.Context, merge planning.Merge, trusted
 		return preflight.Findings{}, nil
 	}
 	checker := &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: clusterStore, Stores: emptyKopsStore{}}
-	return planning.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: runPreflight, Observe: func(context.Context, discovery.Scope) (actual.State, error) {
+	return planning.Planner{Now: time.Now, Prices: d.prices, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: runPreflight, Observe: func(context.Context, discovery.Scope) (actual.State, error) {
 		if observe == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}

@@ -1,9 +1,7 @@
 package review
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
@@ -11,16 +9,11 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
-// isSetApart reports whether the live plan has changes that neither come from the pull request nor wait for it.
-func isSetApart(proposal planning.Proposal) bool {
-	return proposal.HasPending && proposal.Release == ""
-}
-
 // withFindingsOfDifference returns the live plan with the security findings that the pull request needs approvals for. Its own compare
 // with the state store.
 func withFindingsOfDifference(proposal planning.Proposal) planning.Planned {
 	live := proposal.Live
-	if isSetApart(proposal) || len(live.Plan.Forbidden()) > 0 {
+	if onlyOwnCounts := proposal.Apart != nil && proposal.Release == ""; onlyOwnCounts || len(live.Plan.Forbidden()) > 0 {
 		return live
 	}
 
@@ -34,32 +27,34 @@ func withFindingsOfDifference(proposal planning.Proposal) planning.Planned {
 	return live
 }
 
-// describeDifference makes the summary show all that a reviewer approves, which the live plan alone may not.
+// findOwnPlan returns the plan of what the merge causes.
+func findOwnPlan(proposal planning.Proposal) planning.Planned {
+	if proposal.Apart == nil || proposal.Live.Plan.Empty() {
+		return proposal.Live
+	}
+	return proposal.Apart.Own
+}
+
+// describeDifference makes the summary that of the pull request's own change, with all that a reviewer approves. The live plan may have
+// more than that, or less.
 func (plan *clusterPlan) describeDifference(proposal planning.Proposal) {
-	if proposal.HasPending && proposal.Release != "" {
+	switch apart := proposal.Apart; {
+	case apart != nil && proposal.Live.Plan.Empty():
+		plan.summary.Headline = apart.Shown.Headline()
+		plan.why = noCondition("takes back what is not applied yet: " + apart.Shown.ShortHeadline(maxStatusHeadline))
+		plan.pending = "The merge takes back what is not applied yet, so nothing changes in AWS: " + apart.Pending + "."
+	case apart != nil:
+		plan.showApart(proposal)
+	case proposal.HasPending:
 		plan.notes = append(plan.notes, "This plan may include drift and earlier commits. The pull request "+proposal.Release+
 			", so it needs the approvals for those too.")
 	}
 
-	if isSetApart(proposal) {
-		difference := proposal.RenderDifference()
-		summary, details := render.SummarizeEdit(difference)
-
-		plan.wholePlan = plan.summary
-		plan.summary = summary
-		plan.details = details + render.FoldDetails("the whole plan", plan.details)
-
-		// The host cuts the end off a long text, so the risks come first.
-		label := fmt.Sprintf("%s (with what is also pending: %s)", proposal.Difference.RiskLabel(), proposal.Live.Plan.RiskLabel())
-		plan.why = noCondition(plan.statusText(label, difference))
-		return
-	}
-
 	// For example, a lower maxSize terminates no node today, but may by the time it is applied.
-	live := proposal.Live.Plan.Risks()
+	shown := findOwnPlan(proposal).Plan.Risks()
 	var unseen []diff.Risk
 	for risk := range proposal.Difference.Risks() {
-		if live[risk] == 0 && risk > diff.RiskInPlace && risk != diff.RiskSecurity {
+		if shown[risk] == 0 && risk > diff.RiskInPlace && risk != diff.RiskSecurity {
 			unseen = append(unseen, risk)
 		}
 	}
@@ -69,31 +64,26 @@ func (plan *clusterPlan) describeDifference(proposal planning.Proposal) {
 	}
 }
 
-func joinRisks(risks []diff.Risk) string { return printable.JoinFirst(risks, len(risks), ", ") }
+// showApart replaces the texts of the live plan with those of the pull request's own.
+func (plan *clusterPlan) showApart(proposal planning.Proposal) {
+	apart, wholeDetails := *proposal.Apart, plan.details
+	plan.summary = render.Summarize(apart.Shown)
+	plan.why = noCondition(plan.statusText(apart.Own.Plan.RiskLabel(), apart.Shown))
 
-// writeWholePlans writes the summaries of the plans that include what is also pending. Clusters with the same headline share one.
-func writeWholePlans(b *strings.Builder, plans []clusterPlan) {
-	var headlines []string
-	names := map[string][]string{}
-	summaries := map[string][]render.Summary{}
-	for _, plan := range plans {
-		headline := plan.wholePlan.Headline
-		if headline == "" {
-			continue
-		}
+	// The rollout order would name instances that are gone, or that stand in for others, by the time this change has its turn.
+	apart.Shown.Rollout = render.Rollout{}
+	plan.details = render.Details(apart.Shown)
 
-		if !slices.Contains(headlines, headline) {
-			headlines = append(headlines, headline)
-		}
-		names[headline] = append(names[headline], plan.name)
-		summaries[headline] = append(summaries[headline], plan.wholePlan)
+	plan.pending = "From drift or earlier commits: " + apart.Pending + ". "
+	if proposal.Release == "" {
+		plan.pending += "That needs no approval here."
+		return
 	}
 
-	for _, headline := range headlines {
-		title := "With what is also pending in " + strings.Join(names[headline], ", ")
-		b.WriteString("\n" + render.Merge(names[headline], summaries[headline]).Markdown(title))
-	}
-	if len(headlines) > 0 {
-		b.WriteString("\nWhat is also pending comes from drift or earlier commits. It does not wait for this pull request, and needs no approval here.\n")
-	}
+	// A reviewer must be able to read all that the approval is for.
+	plan.pending += "⚠ The pull request " + proposal.Release + ", so it needs the approvals of the whole plan (" +
+		proposal.Live.Plan.RiskLabel() + ")."
+	plan.details += render.FoldDetails("the whole plan", wholeDetails)
 }
+
+func joinRisks(risks []diff.Risk) string { return printable.JoinFirst(risks, len(risks), ", ") }

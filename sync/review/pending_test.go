@@ -2,13 +2,20 @@ package review
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/groupstatus"
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
@@ -34,12 +41,12 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 		},
 		"an earlier commit": {
 			base: retype(applied), merged: grow(retype(applied)),
-			want:     []string{resize, "| Risk | in place: ", "### With what is also pending in one.example.com: ", "needs no approval here"},
+			want:     []string{resize, "| Risk | in place: ", "| **Also pending** | From drift or earlier commits: ", "needs no approval here"},
 			unwanted: "maxSize of nodes",
 		},
 		"a revert": {
 			base: grow(applied), merged: applied,
-			want: []string{"resize group nodes from 3–9 to 3–6 nodes\n", "| Risk | rolling: ", "pending in one.example.com: no changes\n"}, unwanted: "maxSize of nodes",
+			want: []string{"resize group nodes from 3–9 to 3–6 nodes\n", "| Risk | ⚠ rolling if ", "so nothing changes in AWS"}, unwanted: "Replaces",
 		},
 		"a lower maxSize that no node exceeds today": {
 			base: applied, merged: strings.Replace(applied, "maxSize: 6", "maxSize: 5", 1),
@@ -84,6 +91,128 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) { synctest.Test(t, run) })
 	}
+}
+
+func TestASummaryDoesNotDependOnWhatElseIsAtWork(t *testing.T) {
+	applied := clusterManifest("one.example.com")
+	enlargeWorkers := func(manifest string) string {
+		i := strings.LastIndex(manifest, "machineType: t3.medium")
+		return manifest[:i] + strings.Replace(manifest[i:], "t3.medium", "m5.large", 1)
+	}
+	workers := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.one.example.com"}
+
+	// review returns the status, and the lines of the summary, of a pull request that gives the workers another type.
+	review := func(t *testing.T, base string, disturb func(*actual.State)) (lines []string) {
+		synctest.Test(t, func(t *testing.T) {
+			inAWS := withInstances(stateOf(t, applied))
+			if disturb != nil {
+				disturb(&inAWS)
+			}
+
+			d := newFakeEnv(t)
+			d.prices.Regions = map[string]prices.Region{"us-east-1": {Currency: "USD", Hourly: map[string]float64{"t3.medium": 1, "m5.large": 2}}}
+			d.observe = func(desired.Cluster) (actual.State, error) { return inAWS, nil }
+			d.push("a", map[string]string{"one": base})
+			d.propose(1, "b", map[string]string{"one": enlargeWorkers(base)})
+			d.startService(t)
+			advance(time.Second)
+
+			summary, _, _ := strings.Cut(d.stickyComment(1, commentName), "<details>")
+			lines = append(strings.Split(summary, "\n"), d.status("b", rollUpContext))
+
+			// This account has no record of what was applied, so that row takes any change for a correction of drift.
+			lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "**Rollback**") })
+		})
+		return lines
+	}
+
+	atRest := review(t, applied, nil)
+	wantContains(t, "the summary at rest", strings.Join(atRest, "\n"), "rolling: replaces workers", "3 workers. Takes about ", "+$2190.00 a month")
+
+	for name, c := range map[string]struct {
+		base    string
+		disturb func(*actual.State)
+	}{
+		"the control plane waits for another type": {
+			base: strings.Replace(applied, "t3.medium", "m5.large", 3),
+		},
+		"a rollout has surged": {
+			base: applied,
+			disturb: func(s *actual.State) {
+				extra := topology.ActiveInstances(workers, s.Instances)[0]
+				extra.ID, extra.Launched, extra.Template = "i-surge", time.Now(), "older"
+				s.Instances = append(s.Instances, extra)
+				s.Facts.Desired[workers] = 4
+				s.Facts.Marks[workers] = groupstatus.Marks{Surge: groupstatus.Surge{Size: 3, Count: 1, Max: 6}}
+			},
+		},
+		"someone has shrunk the group by hand": {
+			base: applied,
+			disturb: func(s *actual.State) {
+				group, _ := topology.Find[topology.AutoScalingGroup](s.Topology, workers)
+				group.Min = 2
+				s.Topology = s.Topology.Swap(workers, group)
+				s.Facts.Desired[workers] = 2
+				s.Instances = slices.DeleteFunc(s.Instances, func(i topology.Instance) bool { return i.ID == workers.Name+"-2" })
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pending, own := lists.Partition(review(t, c.base, c.disturb), func(line string) bool { return strings.Contains(line, "Also pending") })
+			if len(pending) != 1 {
+				t.Errorf("what is pending has the lines %q, want one", pending)
+			}
+			if d := cmp.Diff(atRest, own); d != "" {
+				t.Errorf("the summary (-at rest +now):\n%s", d)
+			}
+		})
+	}
+}
+
+func TestARefreshedImageIsToldFromWhatIsPending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const name = "  name: one.example.com\n"
+		applied := clusterManifest("one.example.com")
+		base := strings.Replace(applied, "maxSize: 6", "maxSize: 9", 1)
+
+		// The name now resolves to a newer AMI than the templates have.
+		inAWS := withInstances(stateOf(t, applied))
+		inAWS.Bindings[topology.Ref{Kind: topology.KindImage, Name: "ami-0"}] = "ami-0"
+		inAWS.Facts.AMIs["ami-0"] = actual.AMI{Exists: true}
+		for _, template := range topology.Of[topology.LaunchTemplate](inAWS.Topology) {
+			template.Image = "ami-0"
+			inAWS.Topology = inAWS.Topology.Swap(template.Ref(), template)
+		}
+
+		d := newFakeEnv(t)
+		d.observe = func(desired.Cluster) (actual.State, error) { return inAWS, nil }
+		d.push("a", map[string]string{"one": base})
+		d.propose(1, "b", map[string]string{"one": strings.Replace(base, name, name+"  annotations: {quorate.dev/refresh-image: monday}\n", 1)})
+		d.startService(t)
+		advance(time.Second)
+
+		wantContains(t, "the comment", d.stickyComment(1, commentName),
+			"### one.example.com: change the node image of 4 groups to ami-1\n",
+			"quorum-affecting: replaces the control plane and workers",
+			"resize group nodes from 3–6 to 3–9 nodes. ⚠ The pull request edits quorate.dev/refresh-image, so it needs the approvals of the whole plan",
+			"Details of the whole plan")
+	})
+}
+
+// withInstances gives each group its minimum of up-to-date instances, and marks the cluster as applied.
+func withInstances(state actual.State) actual.State {
+	state.Facts.Marks = map[topology.Ref]groupstatus.Marks{{Kind: topology.KindSecurityGroup}: {Other: topology.Tags{topology.TagApplied: "true"}}}
+	state.Facts.Desired = map[topology.Ref]int{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
+		state.Facts.Desired[group.Ref()] = group.Min
+		for i := range group.Min {
+			state.Instances = append(state.Instances, topology.Instance{
+				ID: fmt.Sprint(group.Name, "-", i), Group: group.Ref(), Role: group.Role, Zone: group.Zones[i%len(group.Zones)],
+				Template: group.Template, InstanceType: "t3.medium", State: "running", Lifecycle: "InService", Healthy: true,
+			})
+		}
+	}
+	return state
 }
 
 // stateOf returns what AWS has once a manifest is applied.

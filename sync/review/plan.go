@@ -38,11 +38,11 @@ type clusterPlan struct {
 	start          startConditions
 
 	summary render.Summary
-	// wholePlan is zero unless something is pending that needs no approval here. summary then has only the pull request's edits.
-	wholePlan render.Summary
-	notes     []string // sentences below the summary
-	details   string   // the collapsible sections, in Markdown
-	fullText  string   // the plan as "quorate plan" prints it
+	// pending is one line about what the base branch has yet to apply. If it is set, summary has only the pull request's own change.
+	pending  string
+	notes    []string // sentences below the summary
+	details  string   // the collapsible sections, in Markdown
+	fullText string   // the plan as "quorate plan" prints it
 
 	// These are empty if the plan has no page in the web UI.
 	url           string // of the plan's page
@@ -170,17 +170,18 @@ func renderPlan(c change, planned planning.Planned) clusterPlan {
 	}
 }
 
+// maxStatusHeadline leaves room for the rest of a commit status, of which a host shows 140 characters.
+const maxStatusHeadline = 80
+
 // statusText returns the commit status description for a plan that can be applied.
 func (plan clusterPlan) statusText(riskLabel string, rendered render.Plan) string {
-	const maxHeadline = 80 // a host shows 140 characters
-
 	var parts []string
 	if len(plan.confirmedRisks) > 0 {
 		if highest := slices.Max(plan.confirmedRisks); highest > rendered.Risk {
 			parts = append(parts, "adds a "+highest.String()+" confirmation")
 		}
 	}
-	parts = append(parts, riskLabel+": "+rendered.ShortHeadline(maxHeadline))
+	parts = append(parts, riskLabel+": "+rendered.ShortHeadline(maxStatusHeadline))
 
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")

@@ -1,14 +1,17 @@
 package review
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
@@ -17,8 +20,10 @@ import (
 // startConditions say what a plan waits for apart from the rules, and how much of it waits for no window, freeze or earlier environment.
 type startConditions struct {
 	isPaused, needsConfirmation bool
-	// slot is the one that the whole plan needs.
+	// slot is the one that the pull request's own change needs.
 	slot rules.Slot
+	// rollout is how long the pull request's own change replaces nodes.
+	rollout time.Duration
 	// keepsSpec is set if the pull request only pauses, resumes or confirms. keepsAdmission is also set if it scales workers.
 	keepsSpec, keepsAdmission bool
 
@@ -45,8 +50,9 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 	override := p.OverrideRequest()
 	_, reverts := p.RevertPart()
 
+	own := findOwnPlan(proposal)
 	onlyAddsCapacity := p.OnlyAddsCapacity()
-	if isSetApart(proposal) {
+	if proposal.Apart != nil {
 		onlyAddsCapacity = proposal.Difference.OnlyAddsCapacity()
 	}
 
@@ -56,14 +62,15 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 	return startConditions{
 		isPaused:          p.Pause().IsSet(),
 		needsConfirmation: p.MissingConfirmation().IsSet(),
-		slot:              rules.SlotFor(p.Plan),
+		slot:              rules.SlotFor(own.Plan),
+		rollout:           (time.Duration(own.Rollout.Seconds) * time.Second).Round(time.Minute),
 		keepsSpec:         c.base != nil && c.base.SpecDigest == c.want.SpecDigest,
 		keepsAdmission:    keepsAdmission,
 		annotation:        override.Line(),
 		overridden:        override.Confirmed,
-		addsCapacity:      p.Plan.AddsCapacity(),
+		addsCapacity:      own.Plan.AddsCapacity(),
 		onlyAddsCapacity:  onlyAddsCapacity,
-		outdatedGrowth:    p.CountGrowth(),
+		outdatedGrowth:    own.CountGrowth(),
 		reverts:           reverts,
 		restores:          slices.ContainsFunc(p.Plan.Changes, diff.Change.RestoresEtcd),
 		canRestoreAlone:   p.CanRestoreAlone(),
@@ -77,10 +84,16 @@ func (res reviewResult) forecast(plan clusterPlan) rules.Outlook {
 	if plan.start.onlyAddsCapacity {
 		return rules.Outlook{Earliest: res.at}
 	}
+
+	// Whichever cluster has its turn now will have finished by the merge, or another will have begun.
+	res.clusters = slices.Clone(res.clusters)
+	for i := range res.clusters {
+		res.clusters[i].Slot = rules.NoSlot
+	}
 	return res.forecastWhole(plan)
 }
 
-// forecastWhole is [reviewResult.forecast] for all of a plan, with what is pending from earlier commits.
+// forecastWhole is [reviewResult.forecast] for all of a plan, with what is pending from earlier commits, and the clusters at work now.
 func (res reviewResult) forecastWhole(plan clusterPlan) rules.Outlook {
 	request := res.newRequest(plan.name)
 	request.NeededSlot = plan.start.slot
@@ -103,6 +116,7 @@ func (res reviewResult) newRequest(cluster string) rules.Request {
 			state.Path = plan.file
 			state.UpToDate = state.UpToDate && plan.start.keepsSpec
 			state.Begun = state.Begun && plan.start.keepsAdmission
+			state.RolloutTime = plan.start.rollout
 			states[name] = state
 		}
 	}
@@ -145,8 +159,21 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 		start + res.describeClosing(plan, outlook),
 		plan.start.describeExemption(waitsForRules),
 		res.describeInterruption(plan),
-		res.describePace(plan),
+		cmp.Or(res.describePace(plan), res.describeTurn(plan)),
 	}
+}
+
+// describeTurn returns a sentence if the clusters that are at work now leave no room for a plan, and "" otherwise.
+func (res reviewResult) describeTurn(plan clusterPlan) string {
+	if plan.start.onlyAddsCapacity {
+		return ""
+	}
+
+	waits := lists.Subtract(res.forecastWhole(plan).Waits, res.forecast(plan).Waits)
+	if len(waits) == 0 {
+		return ""
+	}
+	return "If it were merged now, it would also wait for " + printable.JoinWithAnd(waits) + "."
 }
 
 // describeInterruption returns a warning if the merge would make a change in progress wait again, and "" otherwise.
@@ -273,8 +300,9 @@ func (res reviewResult) outlineStarts() (outlines []string) {
 		if plan.hasEffect() {
 			outlook := res.forecast(plan)
 			isInterrupted := res.describeInterruption(plan) != ""
+			awaitsTurn := res.describeTurn(plan) != ""
 			isBehindBlocked := len(outlook.Waits) > 0 && res.findBlockedBefore(plan.file) != ""
-			outlines = append(outlines, fmt.Sprint(outline(outlook), res.describeClosing(plan, outlook), isInterrupted, isBehindBlocked))
+			outlines = append(outlines, fmt.Sprint(outline(outlook), res.describeClosing(plan, outlook), isInterrupted, isBehindBlocked, awaitsTurn))
 		}
 	}
 	for _, name := range res.listWaitingClusters() {
@@ -323,7 +351,7 @@ func (res reviewResult) describePace(plan clusterPlan) string {
 	case exceeds(env.MaxConcurrent, func(other clusterPlan) bool { return book.EnvironmentFor(other.file).Name == env.Name }):
 		return fmt.Sprintf("The clusters of %s take turns, %d at a time.", env.Name, env.MaxConcurrent)
 	case affectsQuorum(plan) && exceeds(book.MaxConcurrentQuorum, affectsQuorum):
-		return fmt.Sprintf("Quorum-affecting changes take turns, %d at a time.", book.MaxConcurrentQuorum)
+		return fmt.Sprintf("Changes of the control plane take turns, %d at a time.", book.MaxConcurrentQuorum)
 	case exceeds(book.MaxConcurrent, func(clusterPlan) bool { return true }):
 		return fmt.Sprintf("The clusters take turns, %d at a time.", book.MaxConcurrent)
 	}

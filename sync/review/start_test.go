@@ -87,6 +87,7 @@ environments:
 	for name, c := range map[string]struct {
 		hour     int
 		others   []string
+		rollout  time.Duration // of each of the others
 		clusters []rules.ClusterState
 		start    startConditions
 		want     string
@@ -102,6 +103,19 @@ environments:
 			hour:   10,
 			others: []string{"staging"},
 			want:   "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
+		},
+		"staging has to replace its nodes first": {
+			hour:    10,
+			others:  []string{"staging"},
+			rollout: 25 * time.Minute,
+			want:    "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 55 min after the merge." + closes,
+		},
+		"the window closes during the rollout of staging": {
+			hour:    17,
+			others:  []string{"staging"},
+			rollout: 45 * time.Minute,
+			want: "It waits for staging to be up to date, then a soak of 30 min, then the next window (Mon 08:00-18:00 UTC). " +
+				"Earliest start: Mon 11 Jan 08:00 UTC.",
 		},
 		"staging is applying an earlier change": {
 			hour:     10,
@@ -135,7 +149,7 @@ environments:
 		"a peer is at work": {
 			hour:     10,
 			clusters: []rules.ClusterState{{Cluster: "prod-2", Path: "prod-2", Slot: rules.OrdinarySlot}},
-			want:     "It waits for prod-2 to finish." + closes,
+			want:     "At once after the merge." + closes + " If it were merged now, it would also wait for prod-2 to finish.",
 		},
 		"more workers do not wait for a peer that is at work": {
 			clusters: []rules.ClusterState{{Cluster: "prod-2", Path: "prod-2", Slot: rules.OrdinarySlot}},
@@ -173,7 +187,7 @@ environments:
 			pull := &pullState{plans: map[string]clusterPlan{}}
 			pull.impact.mergedRules = book
 			for _, name := range append(c.others, "prod-1") {
-				pull.plans[name] = clusterPlan{name: name, file: name, state: commitstatus.Success, risk: diff.RiskRolling}
+				pull.plans[name] = clusterPlan{name: name, file: name, state: commitstatus.Success, risk: diff.RiskRolling, start: startConditions{rollout: c.rollout}}
 			}
 
 			plan := pull.plans["prod-1"]
@@ -197,7 +211,7 @@ func TestThePlanNamesTheLimitsOverAllEnvironments(t *testing.T) {
 		"two control planes exceed quorumAtOnce": {
 			rules: rules.Rules{MaxConcurrentQuorum: 1},
 			slot:  rules.QuorumSlot,
-			want:  "Quorum-affecting changes take turns, 1 at a time.",
+			want:  "Changes of the control plane take turns, 1 at a time.",
 		},
 		"workers do not count against quorumAtOnce": {
 			rules: rules.Rules{MaxConcurrentQuorum: 1},

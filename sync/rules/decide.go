@@ -62,6 +62,8 @@ type ClusterState struct {
 	AdmittedAt time.Time
 	// Slot is the one that the cluster holds.
 	Slot Slot
+	// RolloutTime is how long its change is expected to replace nodes, or zero if that is unknown. Only [Rules.Forecast] reads it.
+	RolloutTime time.Duration
 
 	// NeedsPerson is true if the cluster's last reconcile could not continue its work.
 	NeedsPerson bool

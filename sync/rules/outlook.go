@@ -13,7 +13,8 @@ import (
 type Outlook struct {
 	// Waits are in the order in which they end. Each completes the sentence "It waits for …".
 	Waits []string `json:"waits,omitempty"`
-	// Earliest is when the change starts if other clusters take no time. It has the environment's time zone, or else UTC.
+	// Earliest is when the change starts if other clusters take only their [ClusterState.RolloutTime]. It has the environment's time
+	// zone, or else UTC.
 	Earliest time.Time `json:"earliest,omitzero"`
 	// Zone is the abbreviation of that time zone, such as CET. A time in JSON keeps only its offset.
 	Zone string `json:"zone,omitempty"`
@@ -72,6 +73,7 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 	for _, earlier := range e.env.After {
 		// All clusters of an environment that have yet to begin have the same earliest start.
 		var start *Outlook
+		var rollouts time.Duration
 
 		for _, other := range e.clustersIn(earlier) {
 			before := e.rules.newEvaluation(Request{Now: e.Now, ClusterState: other, Others: e.Others})
@@ -92,6 +94,10 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 					start = new(before.forecastSchedule(before.forecastEarlierEnvironments()))
 				}
 				healthy = *start
+
+				// Clusters that take turns need their share of the sum, and no less than the longest.
+				rollouts += other.RolloutTime
+				healthy.Earliest = healthy.Earliest.Add(max(other.RolloutTime, before.shareOf(rollouts)))
 			}
 
 			if healthy.Earliest.After(soakStart.Earliest) {
@@ -119,6 +125,17 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 		outlook.Waits = append(outlook.Waits, "a soak of "+printable.Duration(e.env.Soak))
 	}
 	return outlook
+}
+
+// shareOf returns the least time in which the clusters of the environment finish rollouts of that total, or zero if they take no turns.
+func (e evaluation) shareOf(total time.Duration) time.Duration {
+	var least time.Duration
+	for _, limit := range []int{e.env.MaxConcurrent, e.rules.MaxConcurrent} {
+		if limit > 0 {
+			least = max(least, total/time.Duration(limit))
+		}
+	}
+	return least.Truncate(time.Minute)
 }
 
 // forecastSchedule moves the start of an outlook past the freezes and to an open window.

@@ -120,3 +120,32 @@ func TestForecast(t *testing.T) {
 		})
 	}
 }
+
+func TestAForecastIncludesTheRolloutsOfEarlierEnvironments(t *testing.T) {
+	now := time.Date(2027, time.January, 4, 9, 0, 0, 0, time.UTC)
+	rolling := func(name string, minutes time.Duration) ClusterState {
+		return ClusterState{Cluster: name, Path: name + "/cluster.yaml", RolloutTime: minutes * time.Minute}
+	}
+	others := []ClusterState{rolling("dev", 10), rolling("staging/a", 40), rolling("staging/b", 20)}
+
+	for name, c := range map[string]struct {
+		atOnce int
+		want   time.Duration
+	}{
+		"the clusters of staging roll together": {want: (10 + 60 + 40 + 30) * time.Minute},
+		"they take turns":                       {atOnce: 1, want: (10 + 60 + 40 + 20 + 30) * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rules, problems := Read([]byte(threeEnvironments))
+			if len(problems) > 0 {
+				t.Fatal(problems)
+			}
+			rules.Environments[1].MaxConcurrent = c.atOnce
+
+			outlook := rules.Forecast(Request{Now: now, ClusterState: rolling("prod", 99), Others: others})
+			if got := outlook.Earliest.Sub(now); got != c.want {
+				t.Errorf("prod starts after %v, want %v", got, c.want)
+			}
+		})
+	}
+}

@@ -306,10 +306,10 @@ func (d *draft) classifySecurity() {
 		return
 	}
 
-	d.Plan.ClassifySecurity(
-		manifest.Set{Documents: d.Cluster.StoredManifests, Annotations: d.Accepted.Annotations},
-		manifest.Set{Documents: d.Cluster.RenderedManifests, Annotations: d.manifests.Annotations()},
-	)
+	stored := manifest.Set{Documents: d.Cluster.StoredManifests, Annotations: d.Accepted.Annotations}
+	wanted := manifest.Set{Documents: d.Cluster.RenderedManifests, Annotations: d.manifests.Annotations()}
+	stored.Completed, wanted.Completed = manifest.CompletedIn(d.State.Topology), manifest.CompletedIn(d.Cluster.Topology)
+	d.Plan.ClassifySecurity(stored, wanted)
 
 	d.Plan.LocateFindings(d.manifests.Locate)
 

@@ -19,7 +19,41 @@ func estimateCost(table prices.Table, planned Planned) prices.Comparison {
 	}
 
 	kept := listKeptRefs(planned.Plan)
-	return table.Compare(planned.Cluster.Region, targetTopology(planned), planned.State.Topology, kept, planned.State.Instances)
+	instances := listRestingInstances(planned.State, planned.State.Topology)
+	return table.Compare(planned.Cluster.Region, targetTopology(planned), planned.State.Topology, kept, instances)
+}
+
+// listRestingInstances returns the instances that the groups among the resources have while nothing is at work: none of a surge, and a
+// stand-in for each that is missing. Otherwise a new tag would cost a node's price for as long as a failed node is being replaced.
+// Karpenter's instances are returned as they are.
+func listRestingInstances(observed actual.State, resources topology.Topology) (resting []topology.Instance) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](resources) {
+		members := topology.ActiveInstances(group.Ref(), observed.Instances)
+		slices.SortStableFunc(members, func(a, b topology.Instance) int { return a.Launched.Compare(b.Launched) })
+
+		size := len(members)
+		if _, isKnown := observed.Facts.Desired[group.Ref()]; isKnown {
+			size = observed.SizeOf(group.Ref())
+		}
+		size = max(group.Min, min(group.Max, size))
+
+		template, _ := topology.Find[topology.LaunchTemplate](resources, group.LaunchTemplate)
+		for i := len(members); i < size; i++ {
+			standIn := topology.Instance{ID: fmt.Sprint(group.Name, "/", i), Group: group.Ref(), InstanceType: template.InstanceType}
+			if len(group.Zones) > 0 {
+				standIn.Zone = group.Zones[i%len(group.Zones)]
+			}
+			members = append(members, standIn)
+		}
+		resting = append(resting, members[:size]...)
+	}
+
+	for _, instance := range observed.Instances {
+		if !instance.Pool.IsZero() {
+			resting = append(resting, instance)
+		}
+	}
+	return resting
 }
 
 // targetTopology returns the topology that exists once the plan is applied.

@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/diff/planner"
-	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -40,6 +40,8 @@ type Proposal struct {
 	Live Planned
 	// HasPending is set if Live may include changes that the base branch has too.
 	HasPending bool
+	// Apart is nil unless that is so, and the merge does not set those changes going.
+	Apart *Apart
 	// Release says why Live needs its approvals too, such as "ends the pause". It is empty if nothing waits for this merge.
 	Release string
 }
@@ -65,18 +67,18 @@ func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error
 		return proposal, nil // it cannot be merged, whoever approves it
 	}
 
-	difference, hasBase, err := p.CompareCommits(ctx, merge)
+	commits, err := p.renderCommits(ctx, merge)
 	if err != nil {
 		return Proposal{}, err
 	}
-	proposal.Difference = difference
+	proposal.Difference = commits.compare()
 
 	// What runs takes the place of a base that no commit describes.
 	switch exists := live.State.HasControlPlane(); {
-	case exists && (!hasBase || merge.IsRepair):
+	case exists && (!commits.hasBase || merge.IsRepair):
 		proposal.Release = "adds or repairs the manifests of a cluster that exists"
-	case hasBase:
-		p.findRelease(ctx, &proposal, live, *merge.Base)
+	case commits.hasBase:
+		p.findRelease(ctx, &proposal, live, commits)
 	}
 	return proposal, ctx.Err()
 }
@@ -84,20 +86,39 @@ func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error
 // CompareCommits returns [Proposal.Difference]. It reads nothing of the cluster from AWS. hasBase is false if the merge has none that
 // kops can render. The cluster then counts as new.
 func (p Planner) CompareCommits(ctx context.Context, merge Merge) (_ diff.Plan, hasBase bool, _ error) {
+	commits, err := p.renderCommits(ctx, merge)
+	if err != nil {
+		return diff.Plan{}, false, err
+	}
+	return commits.compare(), commits.hasBase, nil
+}
+
+// renderedMerge has both sides of a merge as they are once applied. base is zero unless hasBase is set.
+type renderedMerge struct {
+	Merge
+	base, merged planner.Commit
+	hasBase      bool
+}
+
+func (p Planner) renderCommits(ctx context.Context, merge Merge) (renderedMerge, error) {
 	base, err := p.renderCommit(ctx, merge.Base)
-	hasBase = merge.Base != nil && err == nil
+	hasBase := merge.Base != nil && err == nil
 	if err != nil && !bootfiles.IsUnrenderable(err) {
-		return diff.Plan{}, false, fmt.Errorf("render the base branch: %w", err)
+		return renderedMerge{}, fmt.Errorf("render the base branch: %w", err)
 	}
 
 	merged, err := p.renderCommit(ctx, &merge.Result)
 	if err != nil {
-		return diff.Plan{}, false, fmt.Errorf("render the result of the merge: %w", err)
+		return renderedMerge{}, fmt.Errorf("render the result of the merge: %w", err)
 	}
+	return renderedMerge{Merge: merge, base: base, merged: merged, hasBase: hasBase}, nil
+}
 
-	plan := planner.BetweenCommits(base, merged)
-	plan.LocateFindings(merge.Result.Locate)
-	return plan, hasBase, nil
+// compare returns [Proposal.Difference].
+func (m renderedMerge) compare() diff.Plan {
+	plan := planner.BetweenCommits(m.base, m.merged)
+	plan.LocateFindings(m.Result.Locate)
+	return plan
 }
 
 // renderCommit returns a cluster as it is once its manifests are applied. cluster may be nil.
@@ -112,9 +133,13 @@ func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (pl
 	}
 
 	return planner.Commit{
-		Topology:  rendered.Topology,
-		Manifests: manifest.Set{Documents: rendered.RenderedManifests, Annotations: cluster.Annotations()},
-		Policy:    diff.Policy{KeepUnwanted: !cluster.Policy.Prune, Rolling: cluster.Rolling, Stopped: cluster.Policy.Stopped},
+		Topology: rendered.Topology,
+		Manifests: manifest.Set{
+			Documents:   rendered.RenderedManifests,
+			Annotations: cluster.Annotations(),
+			Completed:   manifest.CompletedIn(rendered.Topology),
+		},
+		Policy: diff.Policy{KeepUnwanted: !cluster.Policy.Prune, Rolling: cluster.Rolling, Stopped: cluster.Policy.Stopped},
 		Instructions: diff.Instructions{
 			RefreshImage:   cluster.ImageRefreshes(),
 			ReplaceVolumes: cluster.Policy.ReplaceVolumes,
@@ -127,11 +152,11 @@ func (p Planner) renderCommit(ctx context.Context, cluster *desired.Cluster) (pl
 	}, nil
 }
 
-// findRelease sets HasPending and Release. For a release, it adds the security findings of drift corrections to the live plan.
-func (p Planner) findRelease(ctx context.Context, proposal *Proposal, live *draft, cluster desired.Cluster) {
+// findRelease sets HasPending, Apart and Release. For a release, it adds the security findings of drift corrections to the live plan.
+func (p Planner) findRelease(ctx context.Context, proposal *Proposal, live *draft, commits renderedMerge) {
 	drifted := listDrifted(live.Drift)
 
-	base, err := p.planBase(ctx, cluster, live)
+	base, err := p.planBase(ctx, *commits.Base, live)
 	if err == nil {
 		drifted = append(drifted, listDrifted(base.Drift)...)
 		proposal.HasPending = !base.Plan.Empty()
@@ -144,6 +169,11 @@ func (p Planner) findRelease(ctx context.Context, proposal *Proposal, live *draf
 
 	if proposal.Release != "" {
 		proposal.Live.Plan.ClassifyCorrections(drifted)
+	}
+
+	// A refresh needs the approvals of the live plan because only that knows the AMI, and not because anything waits for it.
+	if err == nil && proposal.HasPending && (proposal.Release == "" || proposal.Release == refreshesImage) {
+		proposal.Apart = p.planApart(commits, live.Planned, base.Plan)
 	}
 }
 
@@ -158,6 +188,12 @@ func listDrifted(report *drift.Report) (refs []topology.Ref) {
 	return refs
 }
 
+const (
+	refreshAnnotation = "quorate.dev/refresh-image"
+	// refreshesImage is the [Proposal.Release] of a merge that has no other.
+	refreshesImage = "edits " + refreshAnnotation
+)
+
 // describeRelease returns [Proposal.Release]. A change that only waits for a time or for other clusters starts without any merge.
 func describeRelease(difference diff.Plan, merged, base *draft) string {
 	before, after := base.manifests.Policy, merged.manifests.Policy
@@ -168,15 +204,16 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 		have, exists := merged.State.Topology.Get(change.Ref)
 		return change.Effect == diff.Create && exists && topology.OwnershipOf(have) != topology.Shared
 	}
-	annotation := desired.FindEditedInstruction(base.manifests, merged.manifests)
+	annotations := desired.ListEditedInstructions(base.manifests, merged.manifests)
+	others := lists.Subtract(annotations, []string{refreshAnnotation})
 
 	switch {
 	case slices.ContainsFunc(after.Confirm, isAdded):
 		return "adds a confirmation"
 	case slices.ContainsFunc(difference.Changes, isRunning):
 		return "adds a resource that exists in AWS"
-	case annotation != "":
-		return "edits " + annotation
+	case len(others) > 0:
+		return "edits " + others[0]
 	case before.Paused != "" && after.Paused == "":
 		return "ends the pause"
 	case before.Stopped && !after.Stopped:
@@ -195,6 +232,8 @@ func describeRelease(difference diff.Plan, merged, base *draft) string {
 		return "drops a deletion, for which the rules may have refused the plan"
 	case difference.HasRelaxedSettings():
 		return "loosens the limits that a rollout may be waiting for"
+	case len(annotations) > 0:
+		return refreshesImage
 	}
 	return ""
 }
@@ -273,21 +312,4 @@ func (p Planner) planBase(ctx context.Context, cluster desired.Cluster, whole *d
 	}
 	base.reviewStoppedWork(ctx, p.Store)
 	return base, nil
-}
-
-// RenderDifference converts [Proposal.Difference] for [render.SummarizeEdit].
-func (p Proposal) RenderDifference() render.Plan {
-	plan := p.Difference.WithLaterRolls()
-	rendered := render.Plan{
-		Risk:           plan.Risk(),
-		IndirectRisk:   plan.IndirectRisk(),
-		DeletesCluster: plan.IsTeardown(),
-		Rotation:       plan.Rotation,
-		Security:       plan.Security,
-	}
-
-	for _, change := range plan.Changes {
-		rendered.Lines = append(rendered.Lines, render.Line{Change: change})
-	}
-	return rendered
 }

@@ -18,33 +18,42 @@ import (
 func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	p = p.withLaterRolls()
 	return render.Plan{
-		Cluster:        p.Plan.Cluster,
-		Region:         p.Plan.Region,
-		At:             p.At,
-		Risk:           p.Plan.Risk(),
-		IndirectRisk:   p.Plan.IndirectRisk(),
-		DeletesCluster: p.Plan.IsTeardown(),
-		NeverStarted:   hasNeverStarted(p.State),
-		MayUpgrade:     mayUpgradeAPIServers(p),
-		Rotation:       p.Plan.Rotation,
-		OnlyDrift:      correctsOnlyDrift(p),
-		Lines:          listLines(p),
-		Kept:           p.Plan.Kept,
-		Held:           p.Plan.HeldNotice(),
-		LostSettings:   p.Plan.LostSettings,
-		Unmanaged:      p.Plan.Unmanaged,
-		Security:       p.Plan.Security,
-		Instances:      p.Plan.Instances,
-		Drift:          listReportedDrift(p.Drift),
-		Leftovers:      listLeftovers(p.State.Leftovers),
-		FirstPlan:      p.FirstPlan,
-		Rollout:        p.Rollout,
-		Cost:           p.Cost,
-		Confirmations:  p.Confirmations.Requests(),
-		Notes:          listNotes(p),
-		Warnings:       listWarnings(p, problems),
-		Blockers:       listBlockers(p),
+		Cluster:           p.Plan.Cluster,
+		Region:            p.Plan.Region,
+		At:                p.At,
+		Risk:              p.Plan.Risk(),
+		IndirectRisk:      p.Plan.IndirectRisk(),
+		DeletesCluster:    p.Plan.IsTeardown(),
+		NeverStarted:      hasNeverStarted(p.State),
+		MayUpgrade:        mayUpgradeAPIServers(p),
+		Rotation:          p.Plan.Rotation,
+		OnlyDrift:         correctsOnlyDrift(p),
+		EditedAnnotations: listEditedAnnotations(p),
+		Lines:             listLines(p),
+		Kept:              p.Plan.Kept,
+		Held:              p.Plan.HeldNotice(),
+		LostSettings:      p.Plan.LostSettings,
+		Unmanaged:         p.Plan.Unmanaged,
+		Security:          p.Plan.Security,
+		Instances:         p.Plan.Instances,
+		Drift:             listReportedDrift(p.Drift),
+		Leftovers:         listLeftovers(p.State.Leftovers),
+		FirstPlan:         p.FirstPlan,
+		Rollout:           p.Rollout,
+		Cost:              p.Cost,
+		Confirmations:     p.Confirmations.Requests(),
+		Notes:             listNotes(p),
+		Warnings:          listWarnings(p, problems),
+		Blockers:          listBlockers(p),
 	}
+}
+
+// listEditedAnnotations compares the annotations with those that were last accepted. Without that record, none is known to be edited.
+func listEditedAnnotations(planned Planned) []string {
+	if planned.Accepted.Digest == "" {
+		return nil
+	}
+	return desired.ListEditedAnnotations(planned.Accepted.Annotations, planned.Cluster.Annotations())
 }
 
 func listLines(planned Planned) []render.Line {
