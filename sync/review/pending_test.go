@@ -3,6 +3,7 @@ package review
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -172,12 +173,11 @@ func TestASummaryDoesNotDependOnWhatElseIsAtWork(t *testing.T) {
 func TestARefreshedImageIsToldFromWhatIsPending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const name = "  name: one.example.com\n"
-		applied := clusterManifest("one.example.com")
+		applied := regexp.MustCompile(`  image: .*\n`).ReplaceAllString(clusterManifest("one.example.com"), "")
 		base := strings.Replace(applied, "maxSize: 6", "maxSize: 9", 1)
 
-		// The name now resolves to a newer AMI than the templates have.
+		// The default image now resolves to a newer AMI than the templates have.
 		inAWS := withInstances(stateOf(t, applied))
-		inAWS.Bindings[topology.Ref{Kind: topology.KindImage, Name: "ami-0"}] = "ami-0"
 		inAWS.Facts.AMIs["ami-0"] = actual.AMI{Exists: true}
 		for _, template := range topology.Of[topology.LaunchTemplate](inAWS.Topology) {
 			template.Image = "ami-0"
