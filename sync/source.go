@@ -64,12 +64,16 @@ func (s gitSource) IsInHistory(commit, older string) bool {
 
 // ListCommits asks the mirror and the Git host.
 func (s gitSource) ListCommits(ctx context.Context, base, head string) edits.History {
-	return s.term.branch.ListCommits(ctx, authorization.CommitQuery{
-		Cluster:    s.cluster.Name,
+	return s.term.listCommits(ctx, s.cluster.Name, base, head)
+}
+
+func (t *term) listCommits(ctx context.Context, cluster, base, head string) edits.History {
+	return t.branch.ListCommits(ctx, authorization.CommitQuery{
+		Cluster:    cluster,
 		Base:       base,
 		Head:       head,
-		Paths:      s.term.fleet.ListPaths(s.cluster.Name),
-		StateStore: s.term.promotion.CurrentRulebook().Rules.StateStore,
+		Paths:      t.fleet.ListPaths(cluster),
+		StateStore: t.promotion.CurrentRulebook().Rules.StateStore,
 	})
 }
 

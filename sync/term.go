@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/sync/report"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/review/proposals"
+	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/rules/promotion"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/state/leader"
@@ -138,6 +139,9 @@ func (s *Service) openTerm(ctx context.Context, session *state.Session) (_ *term
 		Claims:       t.claims,
 		UpgradeSteps: proposals.OpenUpgradeSteps(upgradeSteps),
 		Prices:       s.cfg.Prices,
+		ListCommits: func(ctx context.Context, cluster, base string) edits.History {
+			return t.listCommits(ctx, cluster, base, t.fleet.Commit())
+		},
 	}
 	reader := &manifests.Reader{
 		Repository: t.git,

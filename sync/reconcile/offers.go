@@ -49,7 +49,7 @@ func (r Result) withOffers(queue edits.Queue, failure releaseFailure) Result {
 	verdict := *r.Verdict
 	all := verdict.Reason.Override
 	r.Verdict = &verdict
-	markIDsInUse(ledger, failure.obstacle.ID)
+	r.Planned.MarkOverridesInUse(failure.obstacle.ID)
 
 	switch {
 	case failure.wait != nil:

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/condition"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -124,7 +123,7 @@ func (run reconcileRun) forPart(part edits.Part, head Result) (_ reconcileRun, i
 func (run reconcileRun) limitToPart(result *Result) condition.Condition {
 	planned, record := result.Planned, result.admitted
 
-	markIDsInUse(planned.Confirmations, slices.Concat(strings.Split(record.Override.ID, ","), run.part.IDs)...)
+	planned.MarkOverridesInUse(slices.Concat(strings.Split(record.Override.ID, ","), run.part.IDs)...)
 	if run.part.Kind == "" || !planned.Compared {
 		return condition.Condition{}
 	}
@@ -220,7 +219,7 @@ func (run reconcileRun) admitEdits(ctx context.Context, result *Result) error {
 
 	// A change that was merged inside a window may still need its ID when that closes.
 	if !next.IsDone && !next.IsPart {
-		markIDsInUse(result.Planned.Confirmations, next.ListFreshIDs(run.head)...)
+		result.Planned.MarkOverridesInUse(next.ListFreshIDs(run.head)...)
 	}
 	return run.saveAdmitted(ctx, result, next)
 }
@@ -287,13 +286,4 @@ func (run reconcileRun) saveAdmitted(ctx context.Context, result *Result, next e
 	}
 	result.admitted = next
 	return nil
-}
-
-// markIDsInUse keeps the status from saying that some overrides match nothing.
-func markIDsInUse(ledger *confirm.Ledger, ids ...string) {
-	for _, id := range ids {
-		if ledger != nil && slices.Contains(ledger.ConfirmationIDs, id) {
-			ledger.Add(confirm.Request{Action: confirm.OverrideRules, ID: id, Effect: edits.OverrideEffect, Confirmed: true})
-		}
-	}
 }

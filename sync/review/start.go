@@ -13,8 +13,10 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 )
 
 // startConditions say what a plan waits for apart from the rules, and how much of it waits for no window, freeze or earlier environment.
@@ -27,9 +29,13 @@ type startConditions struct {
 	// keepsSpec is set if the pull request only pauses, resumes or confirms. keepsAdmission is also set if it scales workers.
 	keepsSpec, keepsAdmission bool
 
-	// annotation is the line of YAML that overrides the rules. overridden is set if the manifests have it.
-	annotation string
-	overridden bool
+	// annotation is the line of YAML that overrides the rules for this change, and wholeAnnotation for all that waits. overridden is set
+	// if the manifests have one of them, and it is enough.
+	annotation, wholeAnnotation string
+	overridden                  bool
+	urgency                     planning.Urgency
+	// edited are the settings that the pull request edits.
+	edited []edits.Setting
 
 	// Worker groups grow without waiting. If that is all that the pull request does, nothing waits.
 	addsCapacity     bool
@@ -59,6 +65,14 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 	onlyScales := c.base != nil && c.base.UnsizedDigest == c.want.UnsizedDigest
 	keepsAdmission := onlyScales && !desired.IsAnyLowered(c.base.WorkerSizes(), c.want.WorkerSizes())
 
+	urgent, edited := override, []edits.Setting{edits.AnySetting}
+	if proposal.Urgency.Own.ID != "" {
+		urgent = p.Confirmations.Add(proposal.Urgency.Own)
+	}
+	if c.base != nil {
+		edited = edits.Between(*c.base, c.want)
+	}
+
 	return startConditions{
 		isPaused:          p.Pause().IsSet(),
 		needsConfirmation: p.MissingConfirmation().IsSet(),
@@ -66,8 +80,11 @@ func findStartConditions(c change, proposal planning.Proposal) startConditions {
 		rollout:           (time.Duration(own.Rollout.Seconds) * time.Second).Round(time.Minute),
 		keepsSpec:         c.base != nil && c.base.SpecDigest == c.want.SpecDigest,
 		keepsAdmission:    keepsAdmission,
-		annotation:        override.Line(),
-		overridden:        override.Confirmed,
+		annotation:        urgent.Line(),
+		wholeAnnotation:   override.Line(),
+		overridden:        override.Confirmed || proposal.Urgency.IsReleased,
+		urgency:           proposal.Urgency,
+		edited:            edited,
 		addsCapacity:      own.Plan.AddsCapacity(),
 		onlyAddsCapacity:  onlyAddsCapacity,
 		outdatedGrowth:    own.CountGrowth(),
@@ -98,6 +115,7 @@ func (res reviewResult) forecastWhole(plan clusterPlan) rules.Outlook {
 	request := res.newRequest(plan.name)
 	request.NeededSlot = plan.start.slot
 	request.Overridden = plan.start.overridden
+	request.Edits = plan.start.urgency.Unapplied
 	return res.impact.mergedRules.Forecast(request)
 }
 
@@ -117,6 +135,7 @@ func (res reviewResult) newRequest(cluster string) rules.Request {
 			state.UpToDate = state.UpToDate && plan.start.keepsSpec
 			state.Begun = state.Begun && plan.start.keepsAdmission
 			state.RolloutTime = plan.start.rollout
+			state.Proof.Pending = edits.Union(state.Proof.Pending, plan.start.edited)
 			states[name] = state
 		}
 	}
@@ -179,7 +198,7 @@ func (res reviewResult) describeTurn(plan clusterPlan) string {
 // describeInterruption returns a warning if the merge would make a change in progress wait again, and "" otherwise.
 func (res reviewResult) describeInterruption(plan clusterPlan) string {
 	isInProgress := slices.ContainsFunc(res.clusters, func(state rules.ClusterState) bool { return state.Cluster == plan.name && state.Begun })
-	if !isInProgress || plan.start.keepsAdmission || plan.start.reverts {
+	if !isInProgress || plan.start.keepsAdmission || plan.start.reverts || !plan.start.urgency.Interrupts {
 		return ""
 	}
 
@@ -314,6 +333,11 @@ func (res reviewResult) outlineStarts() (outlines []string) {
 // describeExemption says which part of a plan does not wait for the rules, or returns "".
 func (c startConditions) describeExemption(waitsForRules bool) string {
 	switch {
+	case c.urgency.IsReleased && len(c.urgency.Waiting) > 0:
+		return "⚠ This change is confirmed to start without waiting for a window, a freeze or an earlier environment. The edits of " +
+			reconcile.DescribeCommits(c.urgency.Waiting) + " go on waiting, and are not in this plan."
+	case c.urgency.IsReleased:
+		return "⚠ This change is confirmed to start without waiting for a window, a freeze or an earlier environment."
 	case c.overridden:
 		return "⚠ This whole plan is confirmed to start without waiting for a window, a freeze or an earlier environment."
 	case !waitsForRules:
@@ -366,17 +390,27 @@ func (res reviewResult) writeOverrides(b *strings.Builder, plans []clusterPlan) 
 			continue
 		}
 		if outlook := res.forecast(plan); len(outlook.Waits) > 0 || res.describeClosing(plan, outlook) != "" {
-			lines = append(lines, codeSpan(plan.name)+": "+codeSpan(plan.start.annotation))
+			lines = append(lines, codeSpan(plan.name)+": "+codeSpan(plan.start.annotation)+plan.start.describeObstacle())
 		}
 	}
 	if len(lines) == 0 {
 		return
 	}
 
-	b.WriteString("\nIf the whole plan is too urgent to wait, add this to the Cluster's annotations in this pull request")
+	b.WriteString("\nIf this change is too urgent to wait, add this to the Cluster's annotations in this pull request")
 	if len(lines) == 1 {
 		fmt.Fprintf(b, ", for %s\n", lines[0])
 		return
 	}
 	fmt.Fprintf(b, ":\n\n- %s\n", strings.Join(lines, "\n- "))
+}
+
+// describeObstacle says why a change cannot go ahead alone, and gives the second ID. It returns "" if it can.
+func (c startConditions) describeObstacle() string {
+	obstacle := c.urgency.Obstacle
+	if obstacle.ID == "" {
+		return ""
+	}
+	return fmt.Sprintf(". ⚠ That is not enough here: %s. To release it with %s and all else that waits, add %s",
+		render.EscapeProse(shortenText(obstacle.Why)), reconcile.DescribeCommits(obstacle.Others), codeSpan(c.wholeAnnotation))
 }

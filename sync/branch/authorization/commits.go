@@ -36,7 +36,7 @@ func (c *Check) ListCommits(ctx context.Context, query CommitQuery) (edits.Histo
 		return edits.History{}, err
 	}
 
-	var merges []merge
+	merges := commits
 	if len(commits) > 1 {
 		merges, err = w.joinByPull(ctx, commits)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/rules/edits"
 )
 
 // A Merge is what a pull request does to the manifests of one cluster.
@@ -30,6 +31,9 @@ type Merge struct {
 	IsRepair bool
 	// NewImages are all clusters whose images the merge changes. An earlier one may test another AMI than it has now.
 	NewImages []desired.Cluster
+	// Admitted is the cluster's record of its edits, and History leads from that to Base. Each is zero if it is not known.
+	Admitted edits.Record
+	History  edits.History
 }
 
 // A Proposal has the two plans of a pull request. Neither may be applied.
@@ -44,6 +48,8 @@ type Proposal struct {
 	Apart *Apart
 	// Release says why Live needs its approvals too, such as "ends the pause". It is empty if nothing waits for this merge.
 	Release string
+	// Urgency is what an override of the merge would do, or does. Live is then the plan of exactly that.
+	Urgency Urgency
 }
 
 // Counted returns the plans whose risks need approvals.
@@ -57,12 +63,12 @@ func (p Proposal) Counted() []diff.Plan {
 // PlanProposal compares the result of a merge with the base branch and with AWS.
 func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error) {
 	ctx = kopsstore.WithSnapshot(ctx, p.Cache, merge.Result.ConfigBase)
-	live, err := p.draftPlan(ctx, merge.Result, merge.planOptions())
+	live, urgency, err := p.planAfterMerge(ctx, merge)
 	if err != nil {
 		return Proposal{}, err
 	}
 
-	proposal := Proposal{Live: live.Planned}
+	proposal := Proposal{Live: live.Planned, Urgency: urgency}
 	if len(live.Plan.Forbidden()) > 0 {
 		return proposal, nil // it cannot be merged, whoever approves it
 	}
@@ -77,6 +83,8 @@ func (p Planner) PlanProposal(ctx context.Context, merge Merge) (Proposal, error
 	switch exists := live.State.HasControlPlane(); {
 	case exists && (!commits.hasBase || merge.IsRepair):
 		proposal.Release = "adds or repairs the manifests of a cluster that exists"
+	case urgency.IsReleased:
+		proposal.Release = "adds a confirmation"
 	case commits.hasBase:
 		p.findRelease(ctx, &proposal, live, commits)
 	}

@@ -20,7 +20,9 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 )
 
 // Promotion knows the AMIs of the clusters on the branch. promotion.Promotion implements it.
@@ -38,6 +40,8 @@ type Planner struct {
 	Claims               *identity.Registry
 	UpgradeSteps         *UpgradeSteps
 	Prices               prices.Table
+	// ListCommits returns how a cluster's manifests got from a commit to the head of the branch.
+	ListCommits func(ctx context.Context, cluster, base string) edits.History
 
 	// lastLiveFacts maps a cluster name to a planning.LiveFacts with the control-plane status that its last reconcile observed.
 	lastLiveFacts sync.Map
@@ -79,11 +83,34 @@ func (p *Planner) Plan(ctx context.Context, merge planning.Merge, trustedStore b
 	planner.Identity.ManagedClaims = p.Claims.List
 	planner.UseLiveFacts(ctx, p.liveFacts(c))
 
+	if p.Fleet.IsAcceptedAt(c) {
+		if merge.Admitted, err = p.loadAdmitted(ctx, c.Name); err != nil {
+			return planning.Proposal{}, err
+		}
+		merge.History = p.ListCommits(ctx, c.Name, merge.Admitted.Base)
+	}
+
 	planned, err := planner.PlanProposal(ctx, merge)
 	if err != nil {
 		return planned, err
 	}
 	return planned, p.UpgradeSteps.save(c.SpecDigest, planned.Live.UpgradeSteps)
+}
+
+// loadAdmitted reads a managed cluster's record of its edits, from where the service has accepted it. The role that plans may not,
+// because the manifests in it can have secrets.
+func (p *Planner) loadAdmitted(ctx context.Context, name string) (edits.Record, error) {
+	cluster, store := p.Fleet.Inventory()[name].Cluster, records.Store(p.MergedAccess.ClusterStore)
+
+	record, err := store.LoadAdmitted(ctx, cluster)
+	if err != nil {
+		return edits.Record{}, err
+	}
+	accepted, err := store.LoadAccepted(ctx, cluster)
+	if err != nil {
+		return edits.Record{}, fmt.Errorf("read the cluster's settings: %w", err)
+	}
+	return record.For(accepted), nil
 }
 
 // Compare returns the plan between two commits of the branch. It reads nothing of the cluster from AWS.
