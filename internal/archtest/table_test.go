@@ -287,6 +287,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/branch": {
 		[]string{
+			"sync/rules/edits",
 			"apply", "desired", "internal/condition", "internal/printable", "sync/access", "sync/branch/authorization", "sync/git/gitrepo",
 			"sync/git/manifests", "sync/branch/signature", "sync/rules/promotion", "sync/rules", "sync/state",
 		},
@@ -363,6 +364,7 @@ var importRules = map[string]importRule{
 	"internal/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
 		[]string{
+			"internal/lists", "sync/rules/edits",
 			"actual", "actual/health", "apply", "apply/action", "apply/availability", "apply/backstop", "apply/creation", "apply/etcd",
 			"actual/watch", "apply/input", "apply/order", "apply/restore", "apply/rollout", "desired", "diff", "diff/render", "diff/revision",
 			"internal/awsapi", "internal/condition", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
@@ -412,6 +414,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/planning": {
 		[]string{
+			"sync/rules/edits",
 			"actual", "actual/discovery", "actual/health", "apply/availability", "apply/disruption", "apply/input", "apply/order",
 			"apply/pace", "apply/preflight",
 			"apply/quorum", "apply/restore", "apply/rollout", "apply/rotation", "desired", "desired/channel", "desired/rendering", "diff", "diff/addons",
@@ -426,6 +429,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/records": {
 		[]string{
+			"sync/rules/edits",
 			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "internal/confirm",
 			"actual/watch", "apply/rotation", "internal/kopskeyset",
 			"internal/condition", "internal/format", "internal/groupstatus", "sync/reconcile/identity", "sync/state", "sync/status",
@@ -445,6 +449,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/branch/authorization": {
 		[]string{
+			"sync/rules/edits",
 			"desired", "diff", "diff/manifest", "internal/condition", "internal/confirm", "internal/filetree", "internal/format",
 			"internal/awscall", "internal/lists", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/gitrepo", "sync/git/manifests", "sync/rules", "sync/state",
 		},
@@ -452,6 +457,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/review": {
 		[]string{
+			"sync/rules/edits",
 			"apply", "desired", "desired/kopsspec", "desired/layout", "desired/templates", "diff", "diff/manifest", "diff/render",
 			"internal/condition", "internal/confirm", "internal/filetree", "internal/kopsbin", "internal/lists", "internal/printable",
 			"internal/topology", "internal/watchdog", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
@@ -462,6 +468,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/review/proposals": {
 		[]string{
+			"sync/reconcile/records", "sync/rules/edits",
 			"desired", "diff", "internal/condition", "internal/prices", "sync/access", "sync/fleet", "sync/git/manifests", "sync/reconcile",
 			"sync/reconcile/identity", "sync/reconcile/planning", "sync/rules", "sync/state",
 		},
@@ -526,11 +533,15 @@ var importRules = map[string]importRule{
 		"it receives webhooks in the format of each Git host, and does not depend on their consumers",
 	},
 	"sync/rules/promotion": {
-		[]string{"desired", "internal/condition", "sync/git/gitrepo", "sync/rules", "sync/state"},
+		[]string{"sync/rules/edits", "desired", "internal/condition", "sync/git/gitrepo", "sync/rules", "sync/state"},
 		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
+	"sync/rules/edits": {
+		[]string{"desired", "internal/confirm", "internal/lists", "internal/topology"},
+		"it takes manifests apart and puts them together, without AWS, Git or a plan",
+	},
 	"sync/rules": {
-		[]string{"desired", "desired/kopsspec", "diff", "diff/manifest", "internal/condition", "internal/pathpattern", "internal/printable"},
+		[]string{"sync/rules/edits", "desired", "desired/kopsspec", "diff", "diff/manifest", "internal/condition", "internal/pathpattern", "internal/printable"},
 		"it decides from the risk of a plan, without AWS or Git",
 	},
 

@@ -176,7 +176,7 @@ var (
 	OverrideNotEnough = CodeEditsWait.define("OverrideNotEnough", message{
 		actor:  Author,
 		text:   "the merge that {id} releases cannot be applied alone: {why}; {do}",
-		remedy: "revert {others}, or release all that waits with quorate.dev/confirm: {all}",
+		remedy: "to release it with {others} and all else that waits, set quorate.dev/confirm: {all}",
 		reason: "the urgent change cannot be applied alone",
 		explanation: "An override applies only the edits of one merge. Here that is not possible, for example because an earlier commit " +
 			"edits the same field, or adds the group that this one edits. Quorate does not start the other changes unasked.",

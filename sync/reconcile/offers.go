@@ -26,8 +26,8 @@ func describeReleaseFailure(part edits.Part, tried Result) releaseFailure {
 	failure := releaseFailure{obstacle: edits.Obstacle{ID: part.IDs[0], Others: part.Waiting}}
 
 	switch why := findBlocker(tried); {
-	case why.Is(condition.OverrideNotEnough):
-		failure.obstacle.Why = fmt.Sprint(why.Args["why"])
+	case tried.inseparable != nil:
+		failure.obstacle.Why = tried.inseparable.Error()
 	case len(tried.Planned.Plan.Forbidden()) > 0 || !isGated(tried.Verdict):
 		failure.obstacle.Why = why.Cause()
 	default:

@@ -9,11 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/lists"
-	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/status"
@@ -119,13 +117,13 @@ func (run reconcileRun) forPart(part edits.Part, head Result) (_ reconcileRun, i
 	return run, isWaiting && run.askRules().Answer == rules.Proceed
 }
 
-// limitToPart takes out of the plan what the override of a part does not release. It returns a reason if that cannot be done.
-func (run reconcileRun) limitToPart(result *Result) condition.Condition {
+// limitToPart takes out of the plan what the override of a part does not release. It fails if that cannot be done.
+func (run reconcileRun) limitToPart(result *Result) error {
 	planned, record := result.Planned, result.admitted
 
 	planned.MarkOverridesInUse(slices.Concat(strings.Split(record.Override.ID, ","), run.part.IDs)...)
 	if run.part.Kind == "" || !planned.Compared {
-		return condition.Condition{}
+		return nil
 	}
 	if run.part.Kind == edits.Reverted || (run.part.Kind == edits.Admitted && record.Reverts) {
 		result.Planned = planned.AsRevert()
@@ -144,12 +142,7 @@ func (run reconcileRun) limitToPart(result *Result) condition.Condition {
 		result.Planned, err = result.Planned.LimitTo(result.override, run.part.HasEarlier || len(record.Ahead) > 0)
 		result.isLimited = result.Planned.Plan.Digest() != planned.Plan.Digest()
 	}
-
-	if err != nil {
-		result.Planned = planned
-		return condition.Of(condition.OverrideNotEnough, "why", err.Error())
-	}
-	return condition.Condition{}
+	return err
 }
 
 // asPart returns the result of a part that proceeds. rest is what the head waits for.
@@ -209,7 +202,7 @@ func (run reconcileRun) admitEdits(ctx context.Context, result *Result) error {
 		admission.Commit = run.Commit
 	}
 	if !result.admitted.IsKnown() {
-		admission.Unknown = run.listFirstEdits(result.Planned)
+		admission.Unknown = result.Planned.ListFirstEdits()
 	}
 
 	next := result.admitted.Admit(admission)
@@ -222,29 +215,6 @@ func (run reconcileRun) admitEdits(ctx context.Context, result *Result) error {
 		result.Planned.MarkOverridesInUse(next.ListFreshIDs(run.head)...)
 	}
 	return run.saveAdmitted(ctx, result, next)
-}
-
-// listFirstEdits returns the settings that count as edited in a cluster without a record. They are known only for a cluster that is taken
-// over from kops, whose state store has the manifests from before.
-func (run reconcileRun) listFirstEdits(planned planning.Planned) (settings []edits.Setting) {
-	isTakenOver := planned.Accepted.Digest == "" && !planning.HasAppliedTag(planned.State) && planned.State.HasControlPlane()
-	if !isTakenOver || !planned.Compared {
-		return []edits.Setting{edits.AnySetting}
-	}
-
-	before := manifest.Set{Documents: planned.Cluster.StoredManifests}
-	after := manifest.Set{Documents: planned.Cluster.RenderedManifests}
-	for _, edit := range manifest.Edits(before, after) {
-		if path := edit.Path[1:]; len(path) == 0 || path[0] == "spec" {
-			settings = append(settings, edits.SettingAt(path))
-		}
-	}
-	for _, annotations := range run.Cluster.Annotations() {
-		for name := range annotations {
-			settings = append(settings, edits.SettingAt([]string{"metadata", "annotations", name}))
-		}
-	}
-	return edits.Union(settings)
 }
 
 // finishEdits saves that the admitted manifests are applied, or that their override has ended. A failure is only logged, because the next

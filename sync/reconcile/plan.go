@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/state/lease"
 )
@@ -82,7 +81,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planChecks) 
 		}
 
 		isIdle := part.Kind == edits.Admitted && run.admitted.IsDone && tried.Planned.Plan.Empty()
-		if !findBlocker(tried).IsSet() && !isIdle {
+		if !findBlocker(tried).IsSet() && tried.inseparable == nil && !isIdle {
 			partRun.override = tried.override
 			return partRun, tried.asPart(part, queue, *rest)
 		}
@@ -136,8 +135,7 @@ func (r *Reconciler) planManifests(ctx context.Context, run reconcileRun, checks
 		return result
 	}
 
-	if why := run.limitToPart(&result); why.IsSet() {
-		result.Verdict = &rules.Verdict{Answer: rules.Refuse, Reason: why}
+	if result.inseparable = run.limitToPart(&result); result.inseparable != nil {
 		return result
 	}
 	planned, run.override = result.Planned, result.override

@@ -47,6 +47,8 @@ type Result struct {
 	// admitted is the cluster's record of its edits. override is the one that the plan runs under, or zero.
 	admitted edits.Record
 	override edits.Override
+	// inseparable is why the plan of a part cannot be limited to what its override releases. Such a result is never applied.
+	inseparable error
 	// part is set if Planned is for other manifests than the head. rest is set if the plan leaves something out, and says why that waits.
 	part *desired.Cluster
 	rest *rules.Verdict

@@ -54,6 +54,7 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 			report.Revert = history.Applied.Finished.findRevert(in.Cluster)
 			report.Irreversible = history.Applied.Irreversible
 			report.IsAsFinished = history.Applied.Finished.UnsizedKey == unsizedKey(in.Cluster)
+			report.IsRecorded = history.Applied.Key != ""
 			report.Changed, report.Earlier = c.changed, history.Applied.Pending.withoutApplied(in.Cluster.Topology, in.Have)
 			report.confirmed = allConfirmed
 			report.Recreations = c.listRecreations(slices.Concat(report.Findings, allConfirmed))

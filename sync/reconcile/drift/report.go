@@ -92,7 +92,9 @@ type Report struct {
 	// IsAsFinished is set if the manifests, the keys and the followed images are those that were last fully applied, but for sizes.
 	IsAsFinished bool
 	// Changed is what the manifests ask for beyond the last ones that were allowed to proceed. Earlier is what AWS still lacks of those.
+	// Neither is known unless IsRecorded is set.
 	Changed, Earlier Parts
+	IsRecorded       bool
 
 	Findings []Finding
 	// News is set only by the [Service] role, and only in the check that has saved it.

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/diff/manifest"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/rules/edits"
 )
 
 // readLaunchSettings returns the settings of each group in the manifests of a state store. resources has that store's files.
@@ -114,4 +115,27 @@ func (p Planned) isWorking(instance topology.Instance) bool {
 		return p.Nodes.ByInstance[instance.ID].Ready
 	}
 	return instance.InService() || instance.NodePool != ""
+}
+
+// ListFirstEdits returns the settings that count as edited in a cluster without a record. They are known only for a cluster that is taken
+// over from kops, whose state store has the manifests from before.
+func (p Planned) ListFirstEdits() (settings []edits.Setting) {
+	isTakenOver := p.Accepted.Digest == "" && !HasAppliedTag(p.State) && p.State.HasControlPlane()
+	if !isTakenOver || !p.Compared {
+		return []edits.Setting{edits.AnySetting}
+	}
+
+	before := manifest.Set{Documents: p.Cluster.StoredManifests}
+	after := manifest.Set{Documents: p.Cluster.RenderedManifests}
+	for _, edit := range manifest.Edits(before, after) {
+		if path := edit.Path[1:]; len(path) == 0 || path[0] == "spec" {
+			settings = append(settings, edits.SettingAt(path))
+		}
+	}
+	for _, annotations := range p.Cluster.Annotations() {
+		for name := range annotations {
+			settings = append(settings, edits.SettingAt([]string{"metadata", "annotations", name}))
+		}
+	}
+	return edits.Union(settings)
 }

@@ -27,6 +27,11 @@ func (p Planned) BeginOverride(part edits.Part, running edits.Override) (edits.O
 		return override, nil
 	}
 
+	// The released edits would pass for drift and be left out, or unfinished ones would pass for released.
+	if !p.Drift.IsRecorded || (part.HasEarlier && !p.Drift.Unfinished) {
+		return edits.Override{}, errors.New("the record of what was last applied is lost")
+	}
+
 	var changed []topology.Ref
 	for ref, parts := range p.Drift.Changed {
 		onlyGrows := ref.Kind == topology.KindAutoScalingGroup && !part.LowersSizes && len(lists.Subtract(parts, []string{"min", "max"})) == 0
