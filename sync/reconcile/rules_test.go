@@ -83,7 +83,7 @@ func TestAPauseKeepsTheIdentityOfAChange(t *testing.T) {
 	accepted := desired.Cluster{Digest: "running", SpecDigest: "change"}
 	paused := desired.Cluster{Digest: "paused", SpecDigest: "change"}
 	planned := planning.Planned{Accepted: accepted.Settings(), Drift: &drift.Report{Unfinished: true}}
-	run := reconcileRun{Request: Request{Cluster: paused}}
+	run := reconcileRun{Request: Request{Cluster: paused}, head: paused}
 
 	for reader, got := range map[string]string{
 		"the request to the rules":  run.describePlan(planned).Digest,

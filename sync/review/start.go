@@ -198,7 +198,7 @@ func (res reviewResult) describeTurn(plan clusterPlan) string {
 // describeInterruption returns a warning if the merge would make a change in progress wait again, and "" otherwise.
 func (res reviewResult) describeInterruption(plan clusterPlan) string {
 	isInProgress := slices.ContainsFunc(res.clusters, func(state rules.ClusterState) bool { return state.Cluster == plan.name && state.Begun })
-	if !isInProgress || plan.start.keepsAdmission || plan.start.reverts || !plan.start.urgency.Interrupts {
+	if !isInProgress || plan.start.keepsAdmission || plan.start.reverts || plan.start.urgency.KeepsRollout {
 		return ""
 	}
 

@@ -20,10 +20,10 @@ type Urgency struct {
 	// Obstacle is why that override, or Own, is not enough.
 	Obstacle edits.Obstacle
 
-	// Unapplied are the edits that the cluster has yet to apply after the merge. Interrupts is set if a change in progress has to wait
+	// Unapplied are the edits that the cluster has yet to apply after the merge. KeepsRollout is set if a change in progress need not wait
 	// with them.
-	Unapplied  rules.Edits
-	Interrupts bool
+	Unapplied    rules.Edits
+	KeepsRollout bool
 }
 
 // proposedCommit stands for the merge in the history. No message names it.
@@ -31,7 +31,7 @@ const proposedCommit = "proposed"
 
 // planAfterMerge plans what would be applied right after a merge: the edits that its override releases, or else all of the result.
 func (p Planner) planAfterMerge(ctx context.Context, merge Merge) (*draft, Urgency, error) {
-	urgency := Urgency{Interrupts: true}
+	var urgency Urgency
 	if !merge.Admitted.IsKnown() || merge.Base == nil || merge.IsRepair {
 		whole, err := p.draftPlan(ctx, merge.Result, merge.planOptions())
 		return whole, urgency, err
@@ -51,7 +51,7 @@ func (p Planner) planAfterMerge(ctx context.Context, merge Merge) (*draft, Urgen
 	queue := edits.NewQueue(merge.Admitted, merge.Result, history)
 	parts := queue.Admit()
 	urgency.Unapplied = rules.EditsOf(merge.Admitted.ListUnapplied(merge.Result))
-	urgency.Interrupts = !slices.ContainsFunc(parts, func(part edits.Part) bool { return part.Kind == edits.Admitted })
+	urgency.KeepsRollout = slices.ContainsFunc(parts, func(part edits.Part) bool { return part.Kind == edits.Admitted })
 	if offers := queue.ListOffers(); len(offers) > 0 && offers[0].Commit == proposedCommit {
 		urgency.Own, urgency.Obstacle = offers[0].Request, offers[0].Obstacle
 	}
