@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/status"
@@ -83,12 +84,21 @@ func (s *serviceClient) fetchStatuses(ctx context.Context, problems io.Writer) (
 	return statuses, nil
 }
 
+// describeFlags returns the flags with which another command asks the same service.
+func (s *serviceClient) describeFlags() string {
+	flags := "--server " + redact.URL(s.url)
+	if s.tokenFile != "" {
+		flags += " --token-file " + s.tokenFile
+	}
+	return flags
+}
+
 // selectStatuses returns the statuses of the selected clusters. It fails if there are none.
 func (s *serviceClient) selectStatuses(board serviceBoard) ([]status.Status, error) {
 	var statuses []status.Status
 	for _, cluster := range board.Clusters {
 		if s.cluster == "" || s.cluster == cluster.Name {
-			statuses = append(statuses, cluster.Summarize())
+			statuses = append(statuses, cluster.Summarize().ThroughService(s.describeFlags()))
 		}
 	}
 

@@ -242,6 +242,8 @@ type Page struct {
 	Base        string `json:"base"`
 	Branch      string `json:"branch"`
 	PullRequest int    `json:"pull"`
+	// PullRequestURL is its page on the Git host.
+	PullRequestURL string `json:"pullURL,omitempty"`
 
 	// Risk says how disruptive the plan is, such as "rolling". Text is the message of the pull request's commit status.
 	Risk  string   `json:"risk"`

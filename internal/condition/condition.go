@@ -59,6 +59,8 @@ type Condition struct {
 	After  string `json:"-"`
 	// JudgedRemedy, if set, replaces the remedy of the catalog; see [Condition.AdvisesTermination].
 	JudgedRemedy string `json:"-"`
+	// Target is the cluster that the commands in the remedy are for; see [Condition.For].
+	Target Target `json:"-"`
 	// Decoded is set if the condition was read from JSON. Its texts are used instead of the local catalog's, because the
 	// process that wrote them may be another version of Quorate.
 	Decoded *Sentences `json:"-"`
@@ -250,6 +252,7 @@ func (c Condition) Shorten() Condition {
 		c.JudgedRemedy = cmp.Or(c.JudgedRemedy, template.remedy)
 	}
 
+	c.Target.StateStore = ""
 	c.Args = maps.Clone(c.Args)
 	for name, value := range c.Args {
 		if long, ok := value.(Long); ok {
@@ -259,16 +262,20 @@ func (c Condition) Shorten() Condition {
 	return c
 }
 
-// expand replaces {do} in text by the remedy, and then each {parameter} by its value.
+// expand replaces {do} in text by the remedy, and each {parameter} in either by its value.
 func (c Condition) expand(text string) string {
-	remedy := cmp.Or(c.JudgedRemedy, messages[c.MessageID].wholeRemedy())
-	text = strings.Replace(text, "{do}", remedy, 1)
-
 	var pairs []string
 	for name, value := range c.Args {
 		pairs = append(pairs, "{"+name+"}", fmt.Sprint(value))
 	}
-	return strings.NewReplacer(pairs...).Replace(text)
+	fill := strings.NewReplacer(pairs...).Replace
+
+	before, after, hasRemedy := strings.Cut(text, "{do}")
+	if !hasRemedy {
+		return fill(text)
+	}
+	remedy := fill(cmp.Or(c.JudgedRemedy, messages[c.MessageID].wholeRemedy()))
+	return fill(before) + c.Target.completeCommands(remedy) + fill(after)
 }
 
 // jsonCondition is the JSON form of a condition: its fields and its rendered texts.

@@ -102,6 +102,7 @@ type Outputs struct {
 	cfg       Config
 	outbox    *outbox.Outbox
 	corrector *commits.Corrector
+	invalid   invalidUnits
 	// describedCommits has the results of [Outputs.describeCommit].
 	describedCommits *lru.Cache
 	// background runs the work that outlives the poll or the reconcile that starts it. termContext ends that work.

@@ -71,7 +71,10 @@ func (o *Outputs) Read(ctx context.Context, update branch.Update, unenforced con
 // Manifests posts the statuses of the manifests that a new head has broken, mended or removed.
 func (o *Outputs) Manifests(ctx context.Context, update branch.Update, removed []desired.Cluster) {
 	o.Commits.RememberDigests(update.Commit.Hash, update.Rules.Rules.StateStore, update.Units)
-	o.Commits.ReportManifests(ctx, update.Commit.Hash, update.Before.Units, update.Units)
+
+	causes := o.invalid.trace(update, o.cfg.Git.Repo, o.cfg.Manifests, o.cfg.Log)
+	o.cfg.Board.SetInvalid(causes)
+	o.Commits.ReportManifests(ctx, update.Commit.Hash, update.Before.Units, update.Units, causes)
 	for _, cluster := range removed {
 		o.Commits.StartRemovalReport(ctx, update.Commit.Hash, cluster)
 	}
@@ -97,6 +100,8 @@ func (o *Outputs) endRemovedRollouts(commit string, isRemoved func(cluster strin
 
 // SetHead moves the commit statuses to a new head. changed names the clusters that it queues. It posts nothing.
 func (o *Outputs) SetHead(update branch.Update, members map[string]fleet.Member, changed []string) {
+	o.invalid.setMembers(members)
+
 	described := map[string]commits.Member{}
 	for name, member := range members {
 		described[name] = commits.Member{

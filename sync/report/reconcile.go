@@ -56,7 +56,7 @@ type Run struct {
 }
 
 // Publish sends the result of a reconcile to the record of the cluster's rollout, the metrics, the UI and the notifications. It
-// returns the status with the commit that the rollout's record blames for a halt.
+// returns the status with the commits that it is about.
 func (o *Outputs) Publish(ctx context.Context, job fleet.Job, run Run, result reconcile.Result) status.Status {
 	name, current := job.Cluster.Name, result.Status
 	o.Audit.AppendDrift(name, job.Commit, result)
@@ -67,7 +67,11 @@ func (o *Outputs) Publish(ctx context.Context, job fleet.Job, run Run, result re
 	if o.writesAuditLog() && !current.WasCutShort(ctx) && !isCanceled {
 		o.Rollouts.Update(ctx, job.Cluster, job.Commit, job.HasHeadManifests(), current)
 	}
-	current.Operation.HaltedBy = o.Rollouts.FindHaltedCommit(current)
+	if current.SyncReason().Is(condition.ManifestInvalid) && !current.Operation.Halted {
+		current = current.WithCauses(o.invalid.ofCluster(name))
+	} else {
+		current = current.WithCauses(o.Rollouts.FindCauses(ctx, job.Cluster, job.HasHeadManifests(), current, result.Watch.DamagedBy))
+	}
 	if job.MonitorOnly {
 		o.endRemovedRollouts(job.Commit, func(cluster string) bool { return cluster == name })
 	}
@@ -99,7 +103,8 @@ type Conclusion struct {
 
 // Conclude posts the commit statuses of a reconcile, and writes its audit record.
 func (o *Outputs) Conclude(ctx context.Context, job fleet.Job, statuses commits.Reconcile, result reconcile.Result) (c Conclusion) {
-	c.state, c.text = o.Commits.ReportResult(ctx, statuses, result)
+	account := o.Rollouts.Account(job.Cluster.Name, job.Cluster.Digest, result.Watch.DamagedBy)
+	c.state, c.text = o.Commits.ReportResult(ctx, statuses, result, account)
 
 	// With the last known commit, a repair is audited even while Git is down.
 	o.Records.RecordReconcile(ctx, job.LastKnownCommit, job.Trigger, job.Cluster, result, job.Began)

@@ -167,6 +167,8 @@ func (p *progressCommenter) describeCluster(record rollouts.Record, number int) 
 	switch {
 	case !isStillWanted:
 		text = fmt.Sprintf("%s: superseded by commit %.10s", record.Cluster, commits[len(commits)-1].SupersededBy)
+	case slices.ContainsFunc(commits, func(c changelog.Commit) bool { return slices.Contains(record.Postponed, c.Hash) }):
+		text = record.Cluster + ": waits while other commits are applied"
 	case record.IsOpen() || record.State == rollouts.Continued:
 		current := p.cfg.Board.Status(record.Cluster)
 		text = statustext.Line(current)

@@ -114,6 +114,7 @@ func (cp *clusterPlanner) publishPlans(pr host.PullRequest, pull *pullState) (in
 				Base:           pr.BaseCommit,
 				Branch:         pr.Base,
 				PullRequest:    pr.Number,
+				PullRequestURL: pr.URL,
 				Risk:           plan.risk.String(),
 				Text:           plan.why.String(),
 				Notes:          plan.notes,

@@ -44,7 +44,7 @@ func Build(in Input) Status {
 	s.Operation = in.describeOperation()
 	s.Outlook = in.describeOutlook(s)
 	s.Reconcile = in.describeReconcile(s)
-	return s
+	return s.mapRemedies(func(c condition.Condition) condition.Condition { return c.For(s.Target.commands) })
 }
 
 func (in Input) oldestRunningVersion() (oldest string) {

@@ -21,7 +21,8 @@ const (
 	EventHalted   EventKind = "halted"
 	// EventWarning means that something will fail unless a person acts. It blocks nothing.
 	EventWarning EventKind = "warning"
-	// EventRecovered means that the problem of an earlier event is over. It repeats the code and the cause.
+	// EventRecovered means that the problem of an earlier event is over. It repeats the code and, unless that was a wait for a
+	// confirmation, the cause.
 	EventRecovered EventKind = "recovered"
 )
 
@@ -63,6 +64,11 @@ func newEvent(kind EventKind, why condition.Condition, since time.Time) Event {
 	}
 }
 
+// confirmationWaits say only that a step waits for its confirmation.
+var confirmationWaits = []condition.MessageID{
+	condition.PlanUnconfirmed, condition.RestoreUnconfirmed, condition.RotationLeftOpen, condition.RotationUnconfirmed,
+}
+
 // recoveryAt returns the event which says that the problem of e has ended at the given time.
 func (e Event) recoveryAt(resolved time.Time) Event {
 	e.Ends = []EventKind{e.Kind}
@@ -70,6 +76,12 @@ func (e Event) recoveryAt(resolved time.Time) Event {
 	e.Remedy = ""
 	e.Who = ""
 	e.Resolved = resolved
+
+	// The recovery may follow the confirmation by a whole rollout. "The key rotation waits" would then send someone to confirm again.
+	if slices.Contains(confirmationWaits, e.MessageID) {
+		e.Cause = "the wait for a confirmation has ended"
+		e.MessageID = ""
+	}
 	return e
 }
 

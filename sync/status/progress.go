@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -48,6 +49,8 @@ type Target struct {
 	verdicts map[string]verdict
 	// current has the launch template versions of the instances that match the manifests.
 	current map[launchVersion]bool
+	// commands is what the remedies of a probe's findings are completed with.
+	commands condition.Target
 }
 
 // A targetGroup is an Auto Scaling group or a pool of Karpenter, also one that AWS does not have.
@@ -83,6 +86,10 @@ func (in Input) describeTarget() Target {
 		hasPlan:  !in.hasFailure() && !in.isRefused(),
 		verdicts: map[string]verdict{},
 		current:  map[launchVersion]bool{},
+		commands: condition.Target{Cluster: in.Cluster.Name},
+	}
+	if in.Cluster.ConfigBase != "" {
+		target.commands.StateStore = topology.ParentFolder(in.Cluster.ConfigBase)
 	}
 
 	isOutgoing := map[string]bool{}
@@ -156,7 +163,7 @@ func (in Input) listTargetGroups() (groups []targetGroup) {
 func (t Target) matches(instance topology.Instance) *bool {
 	found, wasSeen := t.verdicts[instance.ID]
 	switch {
-	case found.differs():
+	case found.differs(), instance.IsGone(): // a plan no longer lists an old instance once that is terminated
 		return new(false)
 	case t.hasPlan && (wasSeen || t.current[launchVersion{instance.Owner(), instance.TemplateVersion}]):
 		return new(true)

@@ -47,6 +47,8 @@ type Status struct {
 	Kubernetes string `json:"kubernetes,omitempty"`
 	// Commit is the hash of the commit that the manifests were read from; empty if that is unknown.
 	Commit string `json:"commit,omitempty"`
+	// Causes are the commits that the halt or else the sync reason is about, oldest first. Only the service knows them.
+	Causes []Cause `json:"causes,omitempty"`
 	// Service is added to the result of [Build] by the service that publishes the status, or by the command that reads its lease.
 	Service Service `json:"service,omitzero"`
 
@@ -153,7 +155,9 @@ func (s Status) SyncReasons() []condition.Condition {
 type Explanation struct {
 	condition.Description
 	// Commit is the hash of the commit that a halt blames. It is empty for other conditions.
-	Commit       string
+	Commit string
+	// Revert is the command for a remedy that asks for a revert. It is empty if the commits are not known.
+	Revert       string
 	Code         condition.Code
 	Since, Until time.Time
 }
@@ -178,6 +182,7 @@ func (s Status) Explain(c condition.Condition) Explanation {
 	if c.IsHalt() {
 		explained.Commit = s.Operation.HaltedBy
 	}
+	explained.Revert = RevertCommand(explained.Remedy, s.CausesOf(c.MessageID))
 	return explained
 }
 
@@ -212,6 +217,7 @@ func NotReconciled(name string) Status {
 func (s Status) WithHealth(report health.Report) Status {
 	if report.State != "" && !report.ObservedAt.Before(s.Health.ObservedAt) {
 		s.Health = report
+		s.Health.Findings = condition.AllFor(s.Target.commands, report.Findings)
 		s.Layout = s.withCensus(s.Census.UpdatedBy(report.Census))
 	}
 	return s

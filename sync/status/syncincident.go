@@ -232,7 +232,7 @@ func (i *syncIncident) isRecoveryDue(s Status, now time.Time) bool {
 	switch {
 	case i.Recovery.Kind == "", s.isInconclusive():
 		return false
-	case s.Applied:
+	case s.Applied, s.Reconcile.Change.AdmittedDone && !s.NeedsPerson():
 		return true
 	case len(i.Open) > 0, wasHalted, s.Operation.Halted, s.Sync == Paused:
 		return false

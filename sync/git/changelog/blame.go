@@ -71,6 +71,7 @@ func (b *blame) describe(edits []ManifestEdit, suspects []string) (Commit, error
 
 	if own := b.step.Commits[commit.Hash]; len(own.Parents) > 1 {
 		commit.MergedBy = own.Authors[0]
+		commit.Mainline = 1 + slices.Index(own.Parents, b.step.Parent)
 		commit.Merged = slices.DeleteFunc(origins, func(hash string) bool { return hash == commit.Hash })
 	}
 	return commit, nil

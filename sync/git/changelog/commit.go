@@ -22,6 +22,8 @@ type Commit struct {
 	Merged []string `json:"merged,omitempty"`
 	// MergedBy is an account on the Git host or, if that names none, the author of the merge commit.
 	MergedBy string `json:"mergedBy,omitempty"`
+	// Mainline is the number of the parent that a merge commit is compared with, as git revert -m takes it. It is 0 for other commits.
+	Mainline int `json:"mainline,omitempty"`
 
 	// PullRequest is zero if the Git host knows of none, or has not been asked. HostFailed means that it has not answered.
 	PullRequest PullRequest `json:"pullRequest,omitzero"`
@@ -36,12 +38,23 @@ type Commit struct {
 	RemovesCluster bool `json:"removesCluster,omitempty"`
 	// Unreadable means that the commit's manifests cannot be parsed. Its edits are then among the Fields of the next commit.
 	Unreadable bool `json:"unreadable,omitempty"`
+	// AddsError is set by [Reader.ListInvalid] if the commit has brought in an error that the manifests still have.
+	AddsError bool `json:"-"`
 	// SupersededBy is the later commit of the same range after which nothing is left of this one.
 	SupersededBy string `json:"supersededBy,omitempty"`
 }
 
 // HasManifests reports whether the commit has readable manifests of the cluster.
 func (c Commit) HasManifests() bool { return !c.Unreadable && !c.RemovesCluster }
+
+// IsMerge reports whether the commit has several parents, or has merged a pull request in another way.
+func (c Commit) IsMerge() bool { return c.Mainline > 0 || c.PullRequest.Number > 0 }
+
+// OnlySteers reports whether the commit does nothing but pause, resume or confirm.
+func (c Commit) OnlySteers() bool {
+	isChange := func(edit Field) bool { return !edit.Steers() }
+	return len(c.Fields) > 0 && c.FieldsOmitted == 0 && !slices.ContainsFunc(c.Fields, isChange)
+}
 
 // A Field is an edit of the manifests, and who has made it.
 type Field struct {

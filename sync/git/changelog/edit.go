@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/manifest"
@@ -82,6 +83,11 @@ func (e ManifestEdit) Overwrites(earlier ManifestEdit) bool {
 
 	isInverse := e.oldValue() == earlier.newValue() && e.newValue() == earlier.oldValue()
 	return !earlier.IsItem || (isInverse && earlier.item().isKnown())
+}
+
+// Steers reports whether the edit is a pause, a resume or a confirmation.
+func (e ManifestEdit) Steers() bool {
+	return e.Path == "metadata.annotations.quorate.dev/paused" || e.Path == "metadata.annotations.quorate.dev/confirm"
 }
 
 // item returns the item that the edit of a list adds or removes.
@@ -224,9 +230,30 @@ func newEdit(keyPath []string, before, after any) ManifestEdit {
 }
 
 func newEditValue(keyPath []string, value any) editValue {
-	shown := editValue{text: printable.Shorten(redact.Setting(keyPath[1:], value), maxEditText)}
+	text := redact.Setting(keyPath[1:], value)
+	if freeze, isMap := value.(map[string]any); isMap && strings.HasPrefix(keyPath[0], "Rules ") && keyPath[len(keyPath)-1] == "freezes" {
+		text = describeFreeze(freeze)
+	}
+
+	shown := editValue{text: printable.Shorten(text, maxEditText)}
 	if shown.isAbridged() {
 		shown.hash = maphash.String(hashSeed, fmt.Sprint(value))
 	}
 	return shown
+}
+
+// describeFreeze returns a freeze of quorate.yaml with its reason, which is no secret: the status of each cluster shows it.
+func describeFreeze(freeze map[string]any) string {
+	format := func(value any) string {
+		if at, isTime := value.(time.Time); isTime {
+			return strings.TrimSuffix(at.Format("2006-01-02 15:04"), " 00:00")
+		}
+		return fmt.Sprint(value)
+	}
+
+	text := format(freeze["from"]) + " to " + format(freeze["to"])
+	if reason := freeze["reason"]; reason != nil {
+		text += " (" + format(reason) + ")"
+	}
+	return printable.Line(text)
 }

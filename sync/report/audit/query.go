@@ -99,14 +99,22 @@ func countChangedResources(records []Record, cluster string, commits []string) i
 	return len(changed)
 }
 
-// LastApplied returns the commit of the cluster's last successful rollout, or "" if there is none.
+// newestCommit returns the last commit that a rollout has applied. The record's own is the one that has caused it.
+func (r Record) newestCommit() string {
+	if len(r.Commits) == 0 {
+		return r.Commit
+	}
+	return r.Commits[len(r.Commits)-1].Hash
+}
+
+// LastApplied returns the newest commit of the cluster's last rollout that has applied all commits, or "" if there is none.
 func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, err error) {
 	l.store.Lock()
 	backlog := l.queue.Contents()
 	l.store.Unlock()
 	for _, record := range slices.Backward(backlog) {
-		if record.Result == Succeeded && record.Cluster == cluster {
-			return record.Commit, nil
+		if record.Result == Succeeded && !record.Partial && record.Cluster == cluster {
+			return record.newestCommit(), nil
 		}
 	}
 
@@ -115,8 +123,8 @@ func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, e
 			if err != nil {
 				return err
 			}
-			if stored.Result == Succeeded && stored.provenSigner() != "" {
-				commit = stored.Commit
+			if stored.Result == Succeeded && !stored.Partial && stored.provenSigner() != "" {
+				commit = stored.newestCommit()
 				break
 			}
 		}

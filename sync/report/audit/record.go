@@ -76,6 +76,8 @@ type Record struct {
 	// Base is the commit that was applied before Commits, if that is known. Gap is what they do not explain of the changes since then.
 	Base string        `json:"base,omitempty"`
 	Gap  changelog.Gap `json:"incomplete,omitzero"`
+	// Partial is set in the result of a rollout that has left the edits of other commits since Base waiting.
+	Partial bool `json:"partial,omitempty"`
 	// Fields are the edits that a command is about to make to the manifests in the state store. They need be in no commit.
 	Fields []changelog.ManifestEdit `json:"fields,omitempty"`
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/quorate/quorate/sync/report/cause"
 )
 
 // The results of a rollout, which applies a range of commits over several reconciles. They equal the states of the same names
@@ -128,8 +130,8 @@ func (e *Entry) addRecord(record Record) {
 
 		// The reconcile's own commit is the head of the branch, which may be another author's.
 		first := e.Reconciles[0]
-		if len(commits) > 0 {
-			first.Commit = commits[len(commits)-1].Hash
+		if causes := cause.Find(cause.Rollout(), cause.Evidence{Commits: commits}); len(causes) > 0 {
+			first.Commit = causes[len(causes)-1].Hash
 		}
 
 		e.Record = Record{

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/report/rollouts"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/status/statustext"
 )
@@ -45,6 +46,7 @@ type Reconcile struct {
 	commit     string
 	skipErr    error
 	generation int
+	began      time.Time
 }
 
 // Begin returns the Reconcile of a cluster at the head, commit, which is empty if Git has not been read. skipErr, if set, is why there
@@ -53,7 +55,8 @@ func (r *Reporter) Begin(want desired.Cluster, commit string, skipErr error) Rec
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	cluster := r.stateOf(want.Name)
-	return Reconcile{cluster: cluster, want: want, commit: commit, skipErr: skipErr, generation: cluster.generation}
+	began := time.Now().Truncate(time.Millisecond) // as the records of rollouts have their times
+	return Reconcile{cluster: cluster, want: want, commit: commit, skipErr: skipErr, generation: cluster.generation, began: began}
 }
 
 // ReportStart marks a new commit as pending for a cluster that it affects.
@@ -74,8 +77,10 @@ func (r *Reporter) ReportStart(ctx context.Context, run Reconcile) {
 
 // ReportResult posts the commit statuses of a finished reconcile. It returns the state and the description of the cluster's apply
 // status, whether or not that was posted.
-func (r *Reporter) ReportResult(ctx context.Context, run Reconcile, result reconcile.Result) (commitstatus.State, string) {
-	reported := r.reportCluster(ctx, run, result)
+func (r *Reporter) ReportResult(
+	ctx context.Context, run Reconcile, result reconcile.Result, account rollouts.Account,
+) (commitstatus.State, string) {
+	reported := r.reportCluster(ctx, run, result, account)
 
 	// The roll-up iterates over all clusters, so it is computed only if the state of one has changed.
 	if !result.Status.WasCutShort(ctx) && r.rollUpStale.Swap(false) {
@@ -88,7 +93,7 @@ func (r *Reporter) ReportResult(ctx context.Context, run Reconcile, result recon
 }
 
 // reportCluster posts the cluster's own statuses, and returns its apply status.
-func (r *Reporter) reportCluster(ctx context.Context, run Reconcile, result reconcile.Result) applyStatus {
+func (r *Reporter) reportCluster(ctx context.Context, run Reconcile, result reconcile.Result, account rollouts.Account) applyStatus {
 	if result.Status.WasCutShort(ctx) {
 		return r.reportShutdown(ctx, run, result)
 	}
@@ -98,8 +103,8 @@ func (r *Reporter) reportCluster(ctx context.Context, run Reconcile, result reco
 	reported := applyStatus{state: state, text: text}
 
 	// Its rollout may still be waiting for something else, and would halt only much later.
-	if damage := result.Watch; reported.state == commitstatus.Pending && len(damage.Damage) > 0 && damage.DamagedBy == run.commit {
-		reported = newApplyStatus(commitstatus.Failure, damage.Damage[0])
+	if damage := result.Watch.Damage; state == commitstatus.Pending && len(damage) > 0 && slices.Contains(account.Damaging, run.commit) {
+		reported = newApplyStatus(commitstatus.Failure, damage[0])
 	}
 
 	// No later reconcile would end a pending status of a cluster that has been removed.
@@ -117,12 +122,14 @@ func (r *Reporter) reportCluster(ctx context.Context, run Reconcile, result reco
 		}
 		return reported
 	}
-	return r.reportPlannedResult(ctx, run, result, reported)
+	return r.reportPlannedResult(ctx, run, result, account, reported)
 }
 
 // reportPlannedResult posts the apply and drift statuses of a cluster with valid manifests, and ends the pending statuses of
 // earlier commits. It returns the apply status with the summary of the applied changes.
-func (r *Reporter) reportPlannedResult(ctx context.Context, run Reconcile, result reconcile.Result, reported applyStatus) applyStatus {
+func (r *Reporter) reportPlannedResult(
+	ctx context.Context, run Reconcile, result reconcile.Result, account rollouts.Account, reported applyStatus,
+) applyStatus {
 	reported.paused = result.Status.Reconcile.Paused
 	succeeded := reported.state == commitstatus.Success
 
@@ -141,15 +148,20 @@ func (r *Reporter) reportPlannedResult(ctx context.Context, run Reconcile, resul
 		run.cluster.succeededCommit = run.commit
 	}
 
-	r.reportApply(ctx, run, reported)
-	if reported.state != commitstatus.Pending || run.cluster.supersededBy != run.commit {
+	own := ownStatus(run.commit, result.Status, account, reported)
+	r.reportApply(ctx, run, own)
+	r.reportFault(ctx, run, result.Status, account, reported)
+	r.reportListed(ctx, run, result.Status, account, reported)
+
+	// A commit that no record lists may be the last of a push whose edits wait.
+	isDue := reported.state != commitstatus.Pending || run.cluster.supersededBy != run.commit
+	if isDue && len(result.Status.Reconcile.Change.Waiting) == 0 {
 		run.cluster.supersededBy = run.commit
-		r.endPending(ctx, run.commit, run.want, reported)
+		r.endUnlisted(ctx, run.commit, run.want, reported, account)
 	}
-	r.reportBlame(ctx, run, result.Status.Operation.HaltedBy, reported)
-	r.reportDamage(ctx, run, result, reported)
+	r.reportDamage(ctx, run, result, account.Damaging, reported)
 	r.reportDrift(ctx, run, result)
-	return reported
+	return own
 }
 
 // reportShutdown takes the place of the statuses of a reconcile that was cut short. It tells a commit that is still pending that

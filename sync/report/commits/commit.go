@@ -16,7 +16,10 @@ import (
 	"github.com/quorate/quorate/sync/git/commitstatus"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/report/rollouts"
 	"github.com/quorate/quorate/sync/rules/promotion"
+	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/status/statustext"
 )
 
 // ReportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.
@@ -38,8 +41,11 @@ const manifestsPrefix = "quorate/manifests/"
 // manifestsContext returns the context of the commit status for the manifests at a path.
 func manifestsContext(path string) string { return manifestsPrefix + statusContext(path) }
 
-// ReportManifests posts a status for each unit that is invalid or has become valid again.
-func (r *Reporter) ReportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit) {
+// ReportManifests posts a status for each unit that is invalid or has become valid again. causes has, by path, the commits that have
+// broken the invalid ones.
+func (r *Reporter) ReportManifests(
+	ctx context.Context, commit string, old, units map[string]manifests.Unit, causes map[string][]status.Cause,
+) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		problems := units[path].Errors()
 		for _, problem := range problems {
@@ -49,7 +55,8 @@ func (r *Reporter) ReportManifests(ctx context.Context, commit string, old, unit
 		switch {
 		case len(problems) > 0:
 			why := condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(problems))
-			r.PostFailure(ctx, commit, manifestsContext(path), commitstatus.Failure, why)
+			broken := status.Status{Commit: commit, Conditions: []condition.Condition{why}}.WithCauses(causes[path])
+			r.PostFailure(ctx, commit, manifestsContext(path), commitstatus.Failure, why.Prefix(statustext.CausePrefix(broken)))
 		case len(old[path].Errors()) > 0:
 			r.PostState(ctx, commit, manifestsContext(path), commitstatus.Success, "the manifests are valid")
 		}
@@ -156,7 +163,7 @@ func (r *Reporter) reportRemovedManifest(ctx context.Context, commit string, clu
 	}
 
 	r.postApplyStatus(ctx, commit, cluster.Name, reported)
-	r.endPending(ctx, commit, cluster, reported)
+	r.endUnlisted(ctx, commit, cluster, reported, rollouts.Account{})
 }
 
 // checkDeletion asks AWS whether the deletion of a cluster has finished, and returns the status to post.

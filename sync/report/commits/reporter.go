@@ -107,10 +107,10 @@ type clusterState struct {
 	wait waitState
 	// supersededBy is the last commit for which the pending statuses of earlier commits were ended.
 	supersededBy string
-	// heldUpCommit is the last commit that has failed only because of the halt of an earlier one.
+	// heldUpCommit is the last commit that has failed only because of the fault of an earlier one.
 	heldUpCommit string
-	// damagingCommit is an earlier commit whose success was taken back, because damage has followed it.
-	damagingCommit string
+	// damagingCommits has the earlier commits whose success was taken back, each with the digest of the manifests that did the damage.
+	damagingCommits map[string]string
 	// noDriftCommit is the commit whose last drift status is "no drift".
 	noDriftCommit string
 	// changeSummary caches a text such as "applied 3 changes; " for the status of changeSummaryCommit.
@@ -139,7 +139,7 @@ type Member struct {
 // stateOf returns the state of a cluster, which is zero at first. The caller must hold r.mu.
 func (r *Reporter) stateOf(cluster string) *clusterState {
 	if r.clusters[cluster] == nil {
-		r.clusters[cluster] = &clusterState{}
+		r.clusters[cluster] = &clusterState{damagingCommits: map[string]string{}}
 	}
 	return r.clusters[cluster]
 }

@@ -37,12 +37,12 @@ func (n *Notifier) openJournalQueue() *outbox.Queue[status.Occurrence] {
 }
 
 // enqueueForJournal queues an event, if it is a cluster's. n.store must be locked.
-func (n *Notifier) enqueueForJournal(s status.Status, event status.Event) {
-	if n.cfg.Journal == nil || s.Name == status.RepositoryName || s.Name == status.ReviewsName {
+func (n *Notifier) enqueueForJournal(cluster, commit string, event status.Event) {
+	if n.cfg.Journal == nil || cluster == status.RepositoryName || cluster == status.ReviewsName {
 		return
 	}
 
-	occurrence := status.Occurrence{ID: rand.Text(), Cluster: s.Name, Commit: s.Commit, At: time.Now(), Event: event}
+	occurrence := status.Occurrence{ID: rand.Text(), Cluster: cluster, Commit: commit, At: time.Now(), Event: event}
 	n.journal.Add(outbox.Message[status.Occurrence]{Content: occurrence})
 	n.journal.Wake()
 }

@@ -42,6 +42,8 @@ type Notice struct {
 	// MessageID is set for a problem or its recovery. Who is set for a problem.
 	MessageID condition.MessageID `json:"MessageID,omitempty"`
 	Who       condition.Actor     `json:"Who,omitempty"`
+	// Causes are the commits that it is about, oldest first. Commit is the newest of them or, if there is none, the head.
+	Causes []status.Cause `json:"Causes,omitempty"`
 	// Placement is set by the [Notifier].
 	Placement placement `json:"Placement,omitzero"`
 	// Since is when the event began, and Over is when it ended. Over is set only for [status.EventRecovered] and [Finished].
@@ -51,6 +53,16 @@ type Notice struct {
 	URL string `json:"URL"`
 	// Rollout is set for [Started], [Finished] and [status.EventHalted].
 	Rollout Rollout `json:"Rollout,omitzero"`
+}
+
+// maxCauses keeps a notice of a long range of commits small enough to be queued and sent.
+const maxCauses = 20
+
+func (n *Notice) setCauses(causes []status.Cause) {
+	if len(causes) > 0 {
+		n.Causes = causes[max(0, len(causes)-maxCauses):]
+		n.Commit = causes[len(causes)-1].Commit
+	}
 }
 
 // A queuedNotice is a notice that has not been delivered to a receiver yet.
@@ -123,14 +135,20 @@ func (n Notice) formatText() (title, body string) {
 			body += "\n" + label + ": " + printable.Line(value)
 		}
 	}
+	for _, cause := range n.Causes {
+		addField("Commit", cause.String())
+	}
 	if n.Kind == status.EventHalted {
-		addField("Commit", fmt.Sprintf("%.10s", n.Commit))
+		if len(n.Causes) == 0 {
+			addField("Commit", fmt.Sprintf("%.10s", n.Commit))
+		}
 		addField("Change", n.Rollout.Change)
 	}
 	if described.Who.IsPerson() {
 		addField("Who must act", string(described.Who))
 	}
 	addField("Next", described.Remedy)
+	addField("To revert", status.RevertCommand(described.Remedy, n.Causes))
 	addField("Details", described.Details)
 	addField("Pull request", n.Rollout.PullRequest)
 	addField("On call", runbookURL)

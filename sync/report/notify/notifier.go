@@ -152,13 +152,16 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 	for _, event := range events {
 		notice := newNotice(s.Name, place, event)
 		notice.Commit = s.Commit
+		if event.Kind != status.EventRecovered {
+			notice.setCauses(s.CausesOf(event.MessageID))
+		}
 		if event.Kind == status.EventHalted {
 			notice.Commit = cmp.Or(s.Operation.HaltedBy, s.Commit)
 			notice.Rollout = summarizeHalt(latest, notice.Commit)
 		}
 		notice.URL = n.pageURL(notice)
 		n.enqueueEvent(notice, event.Ends)
-		n.enqueueForJournal(s, event)
+		n.enqueueForJournal(s.Name, notice.Commit, event)
 	}
 
 	n.saved.Clusters[s.Name] = incidents
@@ -202,7 +205,7 @@ func (n *Notifier) ResolveRemoval(cluster, commit string) {
 	notice.Commit = commit
 	notice.URL = n.pageURL(notice)
 	n.enqueueEvent(notice, event.Ends)
-	n.enqueueForJournal(status.Status{Name: cluster, Commit: commit}, event)
+	n.enqueueForJournal(cluster, commit, event)
 
 	n.saved.Clusters[cluster] = incidents
 	n.saveState()

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/state/outbox"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // httpReceiver posts a JSON payload to a URL. It does not follow redirects.
@@ -130,6 +131,8 @@ type webhookEvent struct {
 	URL         string    `json:"url,omitempty"`
 	Runbook     string    `json:"runbook"`
 	Rollout     Rollout   `json:"rollout,omitzero"`
+
+	Causes []status.Cause `json:"causes,omitempty"`
 }
 
 func webhookPayload(notice Notice) any {
@@ -152,5 +155,6 @@ func webhookPayload(notice Notice) any {
 		URL:         notice.URL,
 		Runbook:     runbookURL,
 		Rollout:     notice.Rollout,
+		Causes:      notice.Causes,
 	}
 }

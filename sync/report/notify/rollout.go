@@ -2,8 +2,10 @@ package notify
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
-	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/report/cause"
 	"github.com/quorate/quorate/sync/report/rollouts"
 )
 
@@ -48,7 +50,7 @@ func summarizeHalt(record rollouts.Record, commit string) Rollout {
 
 	// A commit that arrives during the halt has a record too. Its approvers have not approved what has failed.
 	if record.Commit != commit {
-		record.PullRequest, record.Approvers = rollouts.PullRequest{}, ""
+		record.PullRequest, record.Approvers = cause.PullRequest{}, ""
 	}
 	return summarizeRollout(record)
 }
@@ -67,7 +69,7 @@ func (n *Notifier) SendRolloutEnd(record rollouts.Record) {
 }
 
 func newRolloutNotice(record rollouts.Record, kind Kind, sentence string) Notice {
-	return Notice{
+	notice := Notice{
 		Cluster:  record.Cluster,
 		Commit:   record.Commit,
 		Kind:     kind,
@@ -75,12 +77,20 @@ func newRolloutNotice(record rollouts.Record, kind Kind, sentence string) Notice
 		Since:    record.Started,
 		Rollout:  summarizeRollout(record),
 	}
+	notice.setCauses(cause.ForStatus(record.Causes()))
+	return notice
 }
 
 // describeStart names the approvers only of a single commit, because those of the newest have not approved the others.
 func describeStart(record rollouts.Record) string {
-	if len(record.Commits) > 1 {
-		return fmt.Sprintf("%s (%d commits by %s)", record.Change, len(record.Commits), changelog.JoinAuthors(record.Commits...))
+	if causes := record.Causes(); len(causes) > 1 {
+		var authors []string
+		for _, commit := range causes {
+			if !slices.Contains(authors, commit.Author) {
+				authors = append(authors, commit.Author)
+			}
+		}
+		return fmt.Sprintf("%s (%d commits by %s)", record.Change, len(causes), strings.Join(authors, ", "))
 	}
 	if record.Approvers == "" {
 		return record.Change

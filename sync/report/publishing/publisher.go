@@ -142,7 +142,11 @@ func (entry *publication) replaceStatus(next status.Status) {
 	}
 
 	// The other fields would keep the whole plan in memory.
-	next.Reconcile = status.Reconcile{Deleted: next.Reconcile.Deleted, Finished: next.Reconcile.Finished}
+	next.Reconcile = status.Reconcile{
+		Deleted:  next.Reconcile.Deleted,
+		Finished: next.Reconcile.Finished,
+		Change:   status.Change{AdmittedDone: next.Reconcile.Change.AdmittedDone},
+	}
 	entry.status = next
 }
 

@@ -79,7 +79,7 @@ func (p *Publisher) storeStatus(ctx context.Context, cluster desired.Cluster, do
 // timestamps and worker nodes that are starting, so that an unchanged cluster causes no write.
 func statusFingerprint(s status.Status) string {
 	var key strings.Builder
-	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Operation.HaltedBy, s.Health.State, s.Health.Starting)
+	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Causes, s.Health.State, s.Health.Starting)
 
 	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.MessageID, c.About, c.Count()) }
 	add(s.SyncReason())

@@ -3,6 +3,9 @@ package rollouts
 import (
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/internal/lists"
+	"github.com/quorate/quorate/sync/git/changelog"
 )
 
 // Each commit begins a record, also one that only pauses or resumes. To those who are notified, records that continue each other
@@ -20,32 +23,58 @@ type Earlier struct {
 	HasAllChanges bool `json:"hasAllChanges,omitempty"`
 }
 
-// continueFrom sets Earlier and BeganInHalt from the record before.
+// continueFrom sets Earlier, SetAside and BeganInHalt from the record before.
 func (r *Record) continueFrom(last Record) {
 	r.BeganInHalt = last.State == Halted || last.BeganInHalt
-	if last.State != Continued {
-		return
-	}
-
-	r.Earlier = last.Earlier
-	if last.Started.IsZero() {
-		r.Earlier.Replaced += last.Replaced // during a pause
-	}
-	if last.hasBegun() {
-		whole := last.WithEarlier()
-		r.Earlier = Earlier{
-			IDs:           append(slices.Clip(last.Earlier.IDs), last.ID),
-			Change:        whole.Change,
-			Started:       whole.Started,
-			Replaced:      whole.Replaced,
-			HasAllChanges: true,
+	if last.State == Continued {
+		r.Earlier = last.sumUp()
+		if r.addsChangeTo(last) {
+			r.Earlier.HasAllChanges = false
+		} else if len(r.Earlier.IDs) > 0 {
+			r.Remaining = last.Remaining // the next plan may no longer list an instance that is leaving
 		}
 	}
-	if r.SpecDigest != last.SpecDigest {
-		r.Earlier.HasAllChanges = false
-	} else if len(r.Earlier.IDs) > 0 {
-		r.Remaining = last.Remaining // the next plan may no longer list an instance that is leaving
+
+	// The end of an urgent fix is not the end of the rollout that it has overtaken.
+	switch aside := last.SetAside; {
+	case len(last.Postponed) > 0 && len(aside.IDs) == 0:
+		r.SetAside, r.Earlier, r.Remaining = r.Earlier, Earlier{}, nil
+	case r.Partial:
+		r.SetAside = aside
+	case len(aside.IDs) > 0:
+		aside.IDs = slices.Concat(aside.IDs, r.Earlier.IDs)
+		aside.Replaced += r.Earlier.Replaced
+		aside.HasAllChanges = false
+		r.Earlier = aside
 	}
+}
+
+// sumUp returns Earlier for a record that continues this one.
+func (r Record) sumUp() Earlier {
+	if !r.hasBegun() {
+		earlier := r.Earlier
+		if r.Started.IsZero() {
+			earlier.Replaced += r.Replaced // during a pause
+		}
+		return earlier
+	}
+
+	whole := r.WithEarlier()
+	return Earlier{
+		IDs:           append(slices.Clip(r.Earlier.IDs), r.ID),
+		Change:        whole.Change,
+		Started:       whole.Started,
+		Replaced:      whole.Replaced,
+		HasAllChanges: true,
+	}
+}
+
+// addsChangeTo reports whether the record is about more, or about less, than the one before.
+func (r Record) addsChangeTo(last Record) bool {
+	if r.Partial || last.Partial { // the digests are those of the head
+		return !lists.Every(r.NewCommits(), changelog.Commit.OnlySteers) || r.Carried < len(last.Commits)
+	}
+	return r.SpecDigest != last.SpecDigest
 }
 
 // hasBegun reports whether the plan is being applied, and not just those parts of it that a halt lets pass.
@@ -76,10 +105,17 @@ func (r Record) WithEarlier() Record {
 	return r
 }
 
-func withEarlier(records []Record) []Record {
-	whole := make([]Record, len(records))
+// ListForDisplay returns one record for each rollout as people count them, each [Record.WithEarlier]. The newest stands for those that
+// it continues. A pause or a confirmation beside which nothing was rolled out is no rollout.
+func ListForDisplay(records []Record) (shown []Record) {
 	for i, record := range records {
-		whole[i] = record.WithEarlier()
+		isRepeated := i > 0 && record.State == Halted && records[i-1].State == Halted && record.HaltedBy.Hash == records[i-1].HaltedBy.Hash
+		isContinued := i > 0 && record.State == Continued
+		onlySteers := len(record.Commits) > 0 && lists.Every(record.Commits, changelog.Commit.OnlySteers) && record.Change == noChange
+
+		if !isRepeated && !isContinued && (!onlySteers || len(record.Earlier.IDs) > 0) {
+			shown = append(shown, record.WithEarlier())
+		}
 	}
-	return whole
+	return shown
 }

@@ -71,14 +71,14 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 				{branch{image, pause, resume}, half},
 				{branch{image, pause, resume}, done},
 			},
-			want: []string{"image starts", "resume succeeded, 2 of 2 instances replaced"},
+			want: []string{"image starts", "image succeeded, 2 of 2 instances replaced"},
 		},
 		{
 			name: "a confirmed step of a key rotation starts",
 			steps: []step{{branch{image, pause}, modified(half, func(r *reconcile.Result) {
 				r.Planned.Plan.RecordRotation(diff.KeyRotation{Step: "promote", Keysets: []string{"kubernetes-ca"}}, nil)
 			})}},
-			want: []string{"image starts", "pause starts"},
+			want: []string{"image starts", "image starts"},
 		},
 		{
 			name: "a node that is finished during a pause counts",
@@ -88,7 +88,7 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 				{branch{image, pause, resume}, withChange(done, "own")},
 				{branch{image, pause, resume}, done},
 			},
-			want: []string{"image starts", "resume succeeded, 2 of 2 instances replaced"},
+			want: []string{"image starts", "image succeeded, 2 of 2 instances replaced"},
 		},
 		{
 			name:  "a node counts that is first missed at the next commit",
@@ -107,12 +107,12 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 				{branch{image, pause, tag}, withChange(paused, "tagged")},
 				{branch{image, pause, tag, resume}, withChange(half, "tagged")},
 			},
-			want: []string{"image starts", "resume starts"},
+			want: []string{"image starts", "tag starts"},
 		},
 		{
 			name:  "a revert in a pause ends the rollout",
 			steps: []step{{branch{image, pause}, paused}, {branch{image, pause, revert}, reverted}},
-			want:  []string{"image starts", "pause superseded, 1 of 2 instances replaced"},
+			want:  []string{"image starts", "image superseded, 1 of 2 instances replaced"},
 		},
 		{
 			name:  "a tag in a halt starts nothing",
@@ -130,15 +130,17 @@ func TestWhichStartsAndEndsAreAnnounced(t *testing.T) {
 			tracker := Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
 
 			var got []string
-			announce := func(isDue bool, text string) {
-				if isDue && !slices.Contains(got, text) {
+			isSent := map[string]bool{}
+			announce := func(record Record, isDue bool, text string) {
+				if isDue && !isSent[record.ID+text] {
+					isSent[record.ID+text] = true
 					got = append(got, text)
 				}
 			}
 			publish := func() {
 				for _, record := range slices.Backward(tracker.Records(cluster)) {
-					announce(record.AnnouncesStart(), record.Commit+" starts")
-					announce(record.AnnouncesEnd(), fmt.Sprintf("%s %s, %s", record.Commit, record.State, record.WithEarlier().Progress()))
+					announce(record, record.AnnouncesStart(), record.Commit+" starts")
+					announce(record, record.AnnouncesEnd(), fmt.Sprintf("%s %s, %s", record.Commit, record.State, record.WithEarlier().Progress()))
 				}
 			}
 

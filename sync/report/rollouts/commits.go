@@ -3,11 +3,10 @@ package rollouts
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/report/cause"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -31,76 +30,80 @@ func (c CommitRange) trimForComments() CommitRange {
 	c.Gap = changelog.Gap{}
 	c.Commits = slices.Clone(c.Commits)
 	for i, commit := range c.Commits {
+		if commit.OnlySteers() {
+			continue // without its edits, it would count as a cause
+		}
 		c.Commits[i].Fields = nil
 		c.Commits[i].FieldsOmitted += len(commit.Fields)
 	}
 	return c
 }
 
-// nextRange returns the range of a rollout that follows the records, which are ordered from new to old.
-func nextRange(target Target, s status.Status, records []Record) CommitRange {
-	var unfinished CommitRange
+// nextRange returns the range of a rollout of a part. It follows the records, which are ordered from new to old.
+func nextRange(target Target, s status.Status, records []Record, part Part) (CommitRange, Part) {
+	running := s.Reconcile.Change.Running
+	query := changelog.Query{Cluster: target.Cluster, Head: target.Head, IsNew: len(records) == 0 && running != nil && len(running) == 0}
+
+	var unfinished []changelog.Commit
 	if len(records) > 0 {
-		unfinished = records[0].CommitRange
-		if records[0].State == Succeeded {
-			unfinished = CommitRange{Base: cmp.Or(unfinished.Head, unfinished.newestHash())}
+		last := records[0]
+		query.Base, query.Pending = last.Base, last.listLine()
+		part.Ahead = last.listAhead()
+
+		if last.State != Succeeded {
+			unfinished = last.Commits
+		} else if !last.Partial {
+			query.Base, query.Pending = cmp.Or(last.Head, last.newestHash()), nil
 		}
 	}
 
-	running := s.Reconcile.Change.Running
-	listed, isListed := target.ListCommits(changelog.Query{
-		Cluster: target.Cluster,
-		Head:    target.Head,
-		Base:    unfinished.Base,
-		Pending: unfinished.Commits,
-		IsNew:   len(records) == 0 && running != nil && len(running) == 0,
-	})
+	listed, isListed := target.ListCommits(query)
 	if !isListed {
-		return CommitRange{
-			Base:    unfinished.Base,
-			Commits: unfinished.Commits,
-			Carried: len(unfinished.Commits),
+		listed = changelog.Range{
+			Base:    query.Base,
+			Commits: query.Pending,
 			Gap:     changelog.Gap{Reason: "Git could not be read, so the newest commits are listed only with the next rollout"},
 		}
 	}
-	return CommitRange(listed)
+	return part.choose(CommitRange(listed), unfinished)
 }
 
-// setRange gives a new record its commits. Without a new one, the rollout has another cause, such as a rotated key, and no author.
-func (r *Record) setRange(commits CommitRange) {
-	r.CommitRange = commits
+// setRange gives a new record its commits. If none has caused it, the rollout has another cause, such as a rotated key, and no author.
+func (r *Record) setRange(commits CommitRange, part Part) {
+	r.CommitRange, r.Part = commits, part
 	r.Published.Origin = len(r.Commits) == 0
 
-	if added := r.NewCommits(); len(added) > 0 {
+	switch causes := r.Causes(); {
+	case len(causes) > 0:
+		r.setCommit(causes[len(causes)-1])
+	case len(r.NewCommits()) > 0:
 		r.Commit = commits.newestHash()
-		r.Author = shortenText(changelog.JoinAuthors(added[len(added)-1]))
+	case r.Partial:
+		r.Commit = cmp.Or(r.Base, r.Commit) // the head may be one of those that wait
 	}
 }
 
-// handOver ends an open record, because later manifests have arrived with the range next.
-func (r *Record) handOver(next CommitRange, head string) {
+// handOver ends an open record, because later manifests or another part of them have arrived with the range next.
+func (r *Record) handOver(next CommitRange, part Part, head string) {
 	carried := next.Commits[:next.Carried]
-	r.Commits = slices.Concat(carried, r.Commits[next.Carried:])
+	r.Commits = updateCommits(r.Commits, carried)
 
 	// A pause that is still in Git does not keep a reverted change going. A rollout that no change has caused cannot be reverted.
-	changes := slices.DeleteFunc(slices.Clone(carried), onlySteers)
+	changes := slices.DeleteFunc(slices.Clone(carried), changelog.Commit.OnlySteers)
 	hasOtherCause := r.Maintenance || (len(changes) == 0 && len(carried) > 0)
 	isStillWanted := func(commit changelog.Commit) bool { return commit.SupersededBy == "" && commit.HasManifests() }
+	waits := func(commit changelog.Commit) bool { return slices.Contains(part.Waiting, commit.Hash) }
 
 	later := cmp.Or(next.newestHash(), head)
-	if hasOtherCause || slices.ContainsFunc(changes, isStillWanted) {
+	switch {
+	case slices.ContainsFunc(r.Commits, waits) && part.Partial:
+		r.Postponed = slices.Clone(part.Waiting)
+		r.endUnfinished(Continued, "it waits while other edits of commit %.10s are applied", head)
+	case hasOtherCause || slices.ContainsFunc(changes, isStillWanted):
 		r.endUnfinished(Continued, "the rollout of commit %.10s goes on with this change", later)
-		return
+	default:
+		r.endUnfinished(Superseded, "commit %.10s changed the manifests again", later)
 	}
-	r.endUnfinished(Superseded, "commit %.10s changed the manifests again", later)
-}
-
-// onlySteers reports whether a commit does nothing but pause, resume or confirm.
-func onlySteers(commit changelog.Commit) bool {
-	isChange := func(edit changelog.Field) bool {
-		return edit.Path != "metadata.annotations.quorate.dev/paused" && edit.Path != "metadata.annotations.quorate.dev/confirm"
-	}
-	return len(commit.Fields) > 0 && !slices.ContainsFunc(commit.Fields, isChange)
 }
 
 // SetPullRequest saves what the Git host has said about one of the record's commits.
@@ -116,61 +119,13 @@ func (r *Record) SetPullRequest(answered changelog.Commit) {
 	r.Commits[at].MergedBy = answered.MergedBy
 	r.Commits[at].HostFailed = answered.HostFailed
 
+	described := cause.Describe(answered)
 	if answered.Hash == r.Commit {
-		origin := originOf(answered, r.Change)
-		r.PullRequest = origin.PullRequest
-		r.Approvers = origin.Approvers
+		r.setCommit(described)
 	}
-}
-
-func originOf(commit changelog.Commit, change string) Origin {
-	return Origin{
-		Commit:      commit.Hash,
-		Author:      shortenText(changelog.JoinAuthors(commit)),
-		PullRequest: PullRequest{Number: commit.PullRequest.Number, URL: commit.PullRequest.URL},
-		Approvers:   shortenText(strings.Join(commit.PullRequest.Approvers, ", ")),
-		Change:      change,
+	if answered.Hash == r.HaltedBy.Hash {
+		r.HaltedBy.PullRequest, r.HaltedBy.Approvers = described.PullRequest, described.Approvers
 	}
-}
-
-// findNodeChange returns the commit that has most likely changed the nodes of an Auto Scaling group: the newest that edits its
-// InstanceGroup, or else the newest that edits what all groups share.
-func findNodeChange(commits []changelog.Commit, group string) (shared changelog.Commit, found bool) {
-	for _, commit := range slices.Backward(commits) {
-		for _, edit := range commit.Fields {
-			if commit.SupersededBy != "" || strings.HasPrefix(edit.Path, "metadata.") || keepsNodes(edit) {
-				continue
-			}
-
-			name, isGroup := strings.CutPrefix(edit.Object, "InstanceGroup ")
-			if isGroup && strings.HasPrefix(group+".", name+".") {
-				return commit, true
-			}
-			if !isGroup && !found {
-				shared = commit
-				found = true
-			}
-		}
-	}
-	return shared, found
-}
-
-// keepsNodes reports whether an edit changes nothing that a node boots with.
-func keepsNodes(edit changelog.Field) bool {
-	isWithin := func(field string) bool { return strings.HasPrefix(edit.Path, field) }
-	return isGroupSize(edit) || slices.ContainsFunc([]string{"spec.cloudLabels", "spec.nodeLabels", "spec.rollingUpdate"}, isWithin)
-}
-
-// keepAllNodes reports whether there are commits, and all their edits are known to be such.
-func keepAllNodes(commits []changelog.Commit) bool {
-	edits := 0
-	for _, commit := range commits {
-		if commit.FieldsOmitted > 0 || !lists.Every(commit.Fields, keepsNodes) {
-			return false
-		}
-		edits += len(commit.Fields)
-	}
-	return edits > 0
 }
 
 func isGroupSize(edit changelog.Field) bool { return diff.Setting{Path: edit.Path}.IsGroupSize() }

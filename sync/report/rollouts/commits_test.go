@@ -151,7 +151,8 @@ func TestARolloutAppliesARangeOfCommits(t *testing.T) {
 func TestWhereTheNextRangeBegins(t *testing.T) {
 	applied := Record{State: Succeeded, CommitRange: CommitRange{Base: "older", Head: "applied"}}
 	unreadable := Target{Head: "missed", ListCommits: func(changelog.Query) (changelog.Range, bool) { return changelog.Range{}, false }}
-	missed := Record{State: Succeeded, CommitRange: nextRange(unreadable, status.Status{}, []Record{applied})}
+	missed := Record{State: Succeeded}
+	missed.CommitRange, _ = nextRange(unreadable, status.Status{}, []Record{applied}, Part{})
 	if missed.Gap.IsZero() {
 		t.Error("a range that could not be read does not say that it is incomplete")
 	}
@@ -170,7 +171,7 @@ func TestWhereTheNextRangeBegins(t *testing.T) {
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if next := nextRange(targetAt("next"), status.Status{}, []Record{tt.last}); next.Base != "applied" {
+			if next, _ := nextRange(targetAt("next"), status.Status{}, []Record{tt.last}, Part{}); next.Base != "applied" {
 				t.Errorf("Base = %q, want applied", next.Base)
 			}
 		})

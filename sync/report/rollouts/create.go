@@ -11,26 +11,35 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/status"
 )
 
 // noChange describes commits that the cluster already matches, such as one that sets an annotation. Quorate may still write its own tags.
 const noChange = "nothing to roll out"
 
+// notPlanned describes commits that wait while no reconcile has planned their edits yet.
+const notPlanned = "a change that waits"
+
 // newRecord returns the record for a new rollout. It returns false if there is none: the manifests have no plan, they are known and
 // only drift is corrected in place, or their rollout has halted. listCommits is called only if it is needed.
-func newRecord(target Target, s status.Status, last Record, listCommits func() CommitRange, now time.Time) (Record, bool) {
-	change := s.Reconcile.Change
-	unchanged := last.Digest == target.Digest
+func newRecord(target Target, s status.Status, last Record, listCommits func() (CommitRange, Part), now time.Time) (Record, bool) {
+	change, part := s.Reconcile.Change, partOf(s, last)
+	unchanged := last.isFor(target.Digest, part)
 	if target.Digest == "" || (unchanged && last.State == Halted) {
 		return Record{}, false
 	}
 
 	maintenance := (unchanged && last.State == Succeeded) || change.Maintenance
+	if part.Partial {
+		admitted, _ := listCommits()
+		maintenance = maintenance || len(admitted.Commits) == 0
+	}
 	replacesInstances := len(s.Stages) > 0 && change.AppliesPlan
 	hasWork := change.Render != nil && (replacesInstances || !maintenance)
 	isAlreadyApplied := s.Applied && (!unchanged || last.wasHandedOver())
-	if !hasWork && !isAlreadyApplied {
+	onlyWaits := change.AdmittedDone && len(change.Waiting) > 0 && !unchanged
+	if !hasWork && !isAlreadyApplied && !onlyWaits {
 		return Record{}, false
 	}
 
@@ -48,6 +57,9 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 
 	record.setRange(listCommits())
 	if !hasWork {
+		if onlyWaits {
+			record.Change = notPlanned
+		}
 		record.inheritFrom(last, render.Plan{}, s.Stages)
 		record.continueFrom(last)
 		return record, true
@@ -66,8 +78,36 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 	// The commit that confirms a step of a key rotation changes no spec, and yet begins another rollout.
 	if plan.Rotation.IsSet() && record.Change != record.Earlier.Change {
 		record.Earlier.HasAllChanges = false
+	} else {
+		record.keepDescription(last)
 	}
 	return record, true
+}
+
+// keepDescription takes over what the last record says of the change that this one goes on with. Say that a pause is committed once the
+// new instance type is in the launch template: the plan then shows only old instances, and no longer why they are old.
+func (r *Record) keepDescription(last Record) {
+	if r.Carried == 0 || last.Change == notPlanned || last.Partial != r.Partial || len(last.Postponed) > 0 {
+		return
+	}
+	if !r.addsChangeTo(last) {
+		r.Change, r.Summary, r.Diff = last.Change, last.Summary, last.Diff
+		return
+	}
+
+	isLeft := func(line DiffLine) bool {
+		isEdit := func(edit changelog.Field) bool { return edit.Object == line.Resource && edit.Path == line.Field }
+		isWanted := func(commit changelog.Commit) bool {
+			return commit.SupersededBy == "" && slices.ContainsFunc(commit.Fields, isEdit)
+		}
+		isPlanned := func(own DiffLine) bool { return own.Resource == line.Resource && own.Field == line.Field }
+		return slices.ContainsFunc(r.Commits[:r.Carried], isWanted) && !slices.ContainsFunc(r.Diff, isPlanned)
+	}
+	for _, line := range slices.Backward(last.Diff) {
+		if isLeft(line) && len(r.Diff) < maxDiffLines {
+			r.Diff = slices.Insert(r.Diff, 0, line)
+		}
+	}
 }
 
 // describePlan sets the record's Change, Diff and Summary. The diff shows the edited manifest fields or, if there are none, the

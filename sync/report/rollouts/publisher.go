@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/host"
+	"github.com/quorate/quorate/sync/report/cause"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -58,13 +59,15 @@ type Publisher struct {
 	// askAfter has the commits of which the Git host has known no pull request, and when to ask again.
 	mu       sync.Mutex
 	askAfter map[string]time.Time
+	// unplanned has, by cluster, the last listing of commits that have no record. The mirror does not answer during a poll.
+	unplanned map[string]changelog.Range
 }
 
 // Resume calls show with the previous leader's records of each cluster, and sends the notifications and audit records that it left
 // unsent.
 func (p *Publisher) Resume(show func(cluster string, records []Record)) {
 	for _, record := range p.Tracker.All() {
-		show(record.Cluster, withEarlier(p.Tracker.Records(record.Cluster)))
+		show(record.Cluster, ListForDisplay(p.Tracker.Records(record.Cluster)))
 		p.publish(record.Cluster)
 	}
 }
@@ -124,12 +127,39 @@ func (p *Publisher) Update(ctx context.Context, c desired.Cluster, commit string
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
-	if record, found := p.Tracker.Latest(c.Name); found && !record.IsOpen() && !record.Published.End {
-		p.FindPullRequests(ctx, record)
+	for i, record := range p.Tracker.Records(c.Name) {
+		// The commits that wait have a newer record than those that have gone ahead.
+		if !record.IsOpen() && !record.Published.End && (i == 0 || record.Partial) {
+			p.FindPullRequests(ctx, record)
+		}
 	}
 	if appended := p.publish(c.Name); appended {
 		_ = p.AuditLog.Push(ctx, c.Name) // the next poll tries again, and logs the error
 	}
+}
+
+// FindCauses returns [status.Status.Causes] for the status of a reconcile. Call it after [Publisher.Update]. damagedAt is the head at
+// which the change was applied that damage has followed, or empty.
+func (p *Publisher) FindCauses(ctx context.Context, c desired.Cluster, valid bool, current status.Status, damagedAt string) []status.Cause {
+	target := p.target(ctx, c, current.Commit, valid)
+	target.ListCommits = func(query changelog.Query) (changelog.Range, bool) {
+		p.mu.Lock()
+		listed := p.unplanned[c.Name]
+		p.mu.Unlock()
+		if listed.Head == query.Head {
+			return listed, true
+		}
+
+		listed, isListed := p.listCommits(ctx, query)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.unplanned == nil {
+			p.unplanned = map[string]changelog.Range{}
+		}
+		p.unplanned[c.Name] = listed
+		return listed, isListed
+	}
+	return cause.ForStatus(p.Tracker.findStatusCauses(target, current, damagedAt))
 }
 
 // EndRemoved ends the rollouts of the clusters that a commit has removed.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/report/cause"
 )
 
 // State is the current phase of a rollout, or its result.
@@ -40,14 +41,15 @@ const (
 type Record struct {
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
-	// Digest is a hash of the manifests. Commit is the newest of the range, and Author, PullRequest and Approvers are of that commit.
+	// Digest is a hash of the manifests. Commit is the newest of [Record.Causes], and Author, PullRequest and Approvers are of that commit.
+	// Without a cause, Commit is only where the manifests were read.
 	Digest string `json:"manifestDigest"`
 	// SpecDigest is that of [desired.Cluster], which a pause or a confirmation leaves as it is.
 	SpecDigest string `json:"specDigest,omitempty"`
 	Commit     string `json:"commit"`
 	Author     string `json:"author,omitempty"`
 	// PullRequest is zero for a direct push, for maintenance, and until the Git host has identified the pull request.
-	PullRequest PullRequest `json:"pullRequest,omitzero"`
+	PullRequest cause.PullRequest `json:"pullRequest,omitzero"`
 	// Approvers is a list of user names, separated by commas. Override is the confirmation ID that overrode the rules in
 	// quorate.yaml.
 	Approvers string `json:"approvers,omitempty"`
@@ -56,6 +58,11 @@ type Record struct {
 	Maintenance bool `json:"maintenance,omitempty"`
 
 	CommitRange
+	Part
+	// Postponed has the commits that had to wait when the record ended, because others went ahead.
+	Postponed []string `json:"postponed,omitempty"`
+	// AppliedAt has the newest heads of the branch at which the plan was applied.
+	AppliedAt []string `json:"appliedAt,omitempty"`
 
 	// Change is the one-line summary of the rollout's first plan. Summary and Diff are its details, and are dropped when the
 	// next rollout begins.
@@ -88,11 +95,12 @@ type Record struct {
 	Rollbacks []string `json:"rollbacks,omitempty"`
 
 	// Inherited has, by Auto Scaling group, the earlier commit whose launch template this rollout goes on to roll out.
-	Inherited map[string]Origin `json:"inherited,omitempty"`
+	Inherited map[string]cause.Commit `json:"inherited,omitempty"`
 	// Groups names the groups whose instances the plan was to replace when the record was opened.
 	Groups []string `json:"groups,omitempty"`
-	// HaltedBy is the commit whose change has halted, if that is an earlier one than Commit.
-	HaltedBy Origin `json:"haltedBy,omitzero"`
+	// HaltedBy is the commit whose change has halted. AlsoSuspected has the older ones that fit the halt as well.
+	HaltedBy      cause.Commit   `json:"haltedBy,omitzero"`
+	AlsoSuspected []cause.Commit `json:"alsoSuspected,omitempty"`
 
 	// Planned has how the first plan changes launch templates, by which the next rollout knows what was pending. It is dropped then.
 	Planned []Fingerprint `json:"planned,omitempty"`
@@ -101,14 +109,10 @@ type Record struct {
 	// lasts.
 	Earlier     Earlier `json:"earlier,omitzero"`
 	BeganInHalt bool    `json:"beganInHalt,omitempty"`
+	// SetAside is Earlier for the rollout of the commits that wait, if that had started before this one went ahead.
+	SetAside Earlier `json:"setAside,omitzero"`
 
 	Published Published `json:"published,omitzero"`
-}
-
-// A PullRequest identifies the pull request that merged a commit.
-type PullRequest struct {
-	Number int    `json:"number"`
-	URL    string `json:"url"`
 }
 
 // A DiffLine is one changed field. For a resource that is created or deleted, Field is empty and only one of Old and New is set.
@@ -216,6 +220,7 @@ func (r Record) withoutDetails() Record {
 	r.Diff = nil
 	r.Remaining = nil
 	r.Planned = nil
+	r.Line = nil
 
 	if r.IsAudited() && !r.Published.End {
 		return r

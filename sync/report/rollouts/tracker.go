@@ -31,7 +31,7 @@ type Tracker struct {
 }
 
 // Open loads the records that this or another replica saved earlier. onChange is called with a cluster's records after each change,
-// newest first, and each [Record.WithEarlier]. It must not call the tracker.
+// as [ListForDisplay] has them. It must not call the tracker.
 func Open(doc *state.Document, log *slog.Logger, onChange func(cluster string, records []Record)) *Tracker {
 	t := &Tracker{doc: doc, log: log, onChange: onChange, clusters: map[string][]Record{}}
 	state.Load(doc, &t.clusters)
@@ -53,9 +53,15 @@ type Target struct {
 // rollout.
 func (t *Tracker) Start(target Target, current status.Status) {
 	now := currentTime()
-	t.modifyOpen(target, current, now, func(r *Record) {
+	t.finishAdmitted(target, current)
+	t.modifyOpen(target, current, now, func(r *Record, current status.Status) {
 		r.addPlan(current)
-		if current.Reconcile.Change.AppliesPlan && r.Started.IsZero() {
+		if !current.Reconcile.Change.AppliesPlan {
+			return
+		}
+
+		r.addHead(target.Head)
+		if r.Started.IsZero() {
 			r.Started = now
 			r.State = InProgress
 			r.Reason = Reason{}
@@ -69,10 +75,11 @@ func (t *Tracker) Update(target Target, current status.Status) {
 	if current.Reconcile.Outcome == status.OutcomeLocked {
 		return
 	}
+	t.finishAdmitted(target, current)
 
 	last, found := t.Latest(target.Cluster)
 	endedInHalt := found && last.State == Halted && !last.IsOpen()
-	if endedInHalt && last.Digest == target.Digest && hasResumed(current) {
+	if endedInHalt && last.isFor(target.Digest, partOf(current, last)) && hasResumed(current) {
 		t.Modify(last, func(r *Record) {
 			r.Ended = time.Time{}
 			r.Published.End = false
@@ -81,7 +88,22 @@ func (t *Tracker) Update(target Target, current status.Status) {
 	}
 
 	now := currentTime()
-	t.modifyOpen(target, current, now, func(r *Record) { r.applyStatus(current, now) })
+	t.modifyOpen(target, current, now, func(r *Record, current status.Status) { r.applyStatus(current, now) })
+}
+
+// finishAdmitted gives the commits that have gone ahead their result, once the status is again that of the head. They get one even if
+// they needed no change, so that no reconcile was about them alone.
+func (t *Tracker) finishAdmitted(target Target, current status.Status) {
+	change := current.Reconcile.Change
+	if !change.AdmittedDone || len(change.Waiting) == 0 || target.Digest == "" {
+		return
+	}
+
+	last, _ := t.Latest(target.Cluster)
+	isKnown := last.Digest == target.Digest && slices.Equal(last.Waiting, change.Waiting)
+	if !isKnown || (last.Partial && last.State != Succeeded) {
+		t.Update(target, asAdmittedDone(current))
+	}
 }
 
 // hasResumed reports whether a halted rollout continues without a new commit, for example because a failing workload recovered.
@@ -91,29 +113,40 @@ func hasResumed(s status.Status) bool {
 }
 
 // modifyOpen applies change to the target's open record, and creates that record if there is a new rollout. An open record for
-// other manifests is ended first.
-func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time, change func(*Record)) {
-	listCommits := sync.OnceValue(func() CommitRange { return nextRange(target, current, t.Records(target.Cluster)) })
-
+// other manifests, or for another part of them, is ended first. change gets the status that the record is to go by.
+func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time, change func(*Record, status.Status)) {
 	last, found := t.Latest(target.Cluster)
 	open := found && last.IsOpen()
-	if open && target.Digest != "" && target.Digest != last.Digest {
-		next := listCommits()
+	part := partOf(current, last)
+	listCommits := sync.OnceValues(func() (CommitRange, Part) { return nextRange(target, current, t.Records(target.Cluster), part) })
+	isOther := target.Digest != "" && !last.isFor(target.Digest, part)
+
+	// Say that all commits wait, and drift is corrected in place. That is no rollout, and it does not start theirs.
+	replacesNodes := len(current.Stages) > 0 && current.Reconcile.Change.AppliesPlan
+	if isOther && part.Partial && !replacesNodes && (!open || !last.Partial) {
+		if admitted, _ := listCommits(); len(admitted.Commits) == 0 {
+			t.modifyOpen(target, asStillWaiting(current), now, change)
+			return
+		}
+	}
+
+	if open && isOther {
+		next, nextPart := listCommits()
 		t.Modify(last, func(r *Record) {
 			r.countLastInstances(current)
-			r.handOver(next, target.Head)
+			r.handOver(next, nextPart, target.Head)
 		})
 		last, _ = t.Latest(target.Cluster)
 		open = false
 	}
 
 	if open {
-		t.Modify(last, change)
+		t.Modify(last, func(r *Record) { change(r, current) })
 		return
 	}
 
 	if record, needed := newRecord(target, current, last, listCommits, now); needed {
-		change(&record)
+		change(&record, current)
 		t.add(record)
 	}
 }
@@ -125,7 +158,7 @@ func (t *Tracker) add(record Record) {
 
 	records := []Record{record}
 	for i, old := range t.clusters[record.Cluster] {
-		isCarried := changelog.Index(record.Commits, old.Commit) >= 0
+		isCarried := changelog.Index(record.listLine(), old.Commit) >= 0
 		if i < maxRecords-1 || isCarried {
 			records = append(records, old.withoutDetails())
 		}
@@ -166,7 +199,7 @@ func (t *Tracker) saveLocked(cluster string, records []Record) {
 	if err := t.doc.SaveBatched(&t.mu, func() any { return t.clusters }); err != nil {
 		t.log.Warn("cannot save the rollout records", "cluster", cluster, "error", err)
 	}
-	t.onChange(cluster, withEarlier(records))
+	t.onChange(cluster, ListForDisplay(records))
 }
 
 // flush returns once the state store has the records. It only logs a failure.

@@ -15,16 +15,33 @@ import (
 const (
 	maxDiffLines = 40
 	maxText      = 300
+	maxAppliedAt = 20
 )
 
 func shortenText(text string) string { return printable.Shorten(text, maxText) }
 
-// addPlan updates the override and the instance counts from a reconcile's plan.
+// addPlan updates the commits that wait, the override and the instance counts from a reconcile's plan.
 func (r *Record) addPlan(s status.Status) {
+	if waiting := partOf(s, *r).Waiting; !slices.Equal(waiting, r.Waiting) {
+		r.Waiting = waiting
+		r.Commits = r.markSuperseded(r.Commits)
+	}
+	if plan := s.Reconcile.Change.Render; r.Change == notPlanned && plan != nil {
+		r.describePlan(plan())
+		r.Planned = listPlanned(*r, plan())
+	}
+
 	if !r.Maintenance {
 		r.Override = shortenText(cmp.Or(s.Reconcile.Change.Override, r.Override))
 	}
 	r.countInstances(s)
+}
+
+// addHead notes that the plan is applied at a head of the branch.
+func (r *Record) addHead(head string) {
+	if !slices.Contains(r.AppliedAt, head) {
+		r.AppliedAt = append(slices.Clip(r.AppliedAt[max(0, len(r.AppliedAt)+1-maxAppliedAt):]), head)
+	}
 }
 
 // countInstances updates Instances, Replaced, Remaining and Held. It does nothing if the reconcile did not observe AWS.
@@ -117,7 +134,7 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	r.addPlan(s)
 	r.addReport(s)
 	r.State = r.nextState(s)
-	r.attributeHalt(s.Operation.Halt, s.Stages)
+	r.setHaltCauses(s)
 	if !s.Operation.Halted && !s.NoUsablePlan {
 		r.BeganInHalt = false
 	}
@@ -126,7 +143,7 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	why := s.SyncReason()
 	isNewCondition := !why.Is(r.Reason.MessageID) || why.About != r.Reason.About
 	hasAdvanced := r.State != before.State || r.Replaced != before.Replaced
-	if isNewCondition || hasAdvanced {
+	if (isNewCondition && (why.IsSet() || r.State != Waiting)) || hasAdvanced {
 		r.Reason = r.describeReason(why)
 	}
 
@@ -144,8 +161,8 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 
 // describeReason converts a condition to a reason. If an earlier commit has caused the halt, the message names it.
 func (r *Record) describeReason(why condition.Condition) Reason {
-	if r.HaltedBy.Commit != "" {
-		why = why.Prefix(fmt.Sprintf("the change of commit %.10s: ", r.HaltedBy.Commit))
+	if blamed := r.HaltedBy.Hash; blamed != "" && blamed != cmp.Or(r.newestHash(), r.Commit) {
+		why = why.Prefix(fmt.Sprintf("the change of commit %.10s: ", blamed))
 	}
 
 	return Reason{

@@ -43,6 +43,8 @@ type Head struct {
 	Commit Commit `json:"commit"`
 	// Problems are the errors that prevent manifests of the commit from being applied.
 	Problems []string `json:"problems,omitempty"`
+	// Causes are the commits that have brought in the Problems, as far as they are known.
+	Causes []status.Cause `json:"causes,omitempty"`
 	// Warning is set while the audit log cannot be pushed to the repository.
 	Warning *Warning `json:"warning,omitempty"`
 	// ReviewWarning is set while pull requests cannot be reviewed.
@@ -158,11 +160,28 @@ func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClu
 	slices.Sort(head.clusters)
 	head.clusters = slices.Compact(head.clusters)
 
+	head.Causes = b.head.Causes
 	head.Warning = b.head.Warning
 	head.ReviewWarning = b.head.ReviewWarning
 	b.head = head
 	maps.Copy(b.paths, paths)
 	b.notifyChangeLocked()
+}
+
+// SetInvalid sets the commits that have broken the manifests of the next head, by the path of the unit.
+func (b *Board) SetInvalid(byPath map[string][]status.Cause) {
+	var causes []status.Cause
+	for _, path := range slices.Sorted(maps.Keys(byPath)) {
+		for _, cause := range byPath[path] {
+			if !slices.Contains(causes, cause) {
+				causes = append(causes, cause)
+			}
+		}
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.head.Causes = causes
 }
 
 // clusterLocked returns a cluster's status with all that the board knows about it. b.mu must be locked.

@@ -481,15 +481,19 @@ func TestHeldNodesAreCounted(t *testing.T) {
 }
 
 func TestAHaltShowsTheCommitToRevert(t *testing.T) {
-	s := status.Status{Name: ha, Sync: status.Blocked, Operation: status.Operation{Halted: true, HaltedBy: "6d1e607ed0"}}
+	s := status.Status{Name: ha, Sync: status.Blocked, Operation: status.Operation{Halted: true}}
+	s.Conditions = []condition.Condition{condition.Of(condition.RollHalted)}
+	s = s.WithCauses([]status.Cause{{Commit: "6d1e607ed0", Subject: "Use larger workers", Author: "Bob", Revert: "git revert -m 1 6d1e607ed0"}})
 
 	b := newTestBoard(t)
 	b.setResult(ha, headCommit, rollingResult())
 	b.SetStatus(s, Commit{Hash: "0a0a0a0a0a", Subject: "Fix a typo"}, Commit{})
 
 	for _, path := range []string{"/", "/clusters/" + ha} {
-		if page := wantPage(t, b, path, "Halted by", "6d1e607ed0"); strings.Contains(page, "Fix a typo") {
+		if page := wantPage(t, b, path, "Halted by:</strong> Use larger workers", "6d1e607ed0</code></a> Bob"); strings.Contains(page, "Fix a typo") {
 			t.Errorf("%s shows the branch's last commit beside the halt", path)
 		}
 	}
+	wantPage(t, b, "/clusters/"+ha, "<code>git revert -m 1 6d1e607ed0</code>")
+	wantPage(t, b, "/runs/"+ha+"/6d1e607ed0", "Current state of")
 }

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // A PauseFunc pauses or resumes a cluster. It returns the pause that was in force before, or nil.
@@ -41,7 +43,8 @@ func (c Config) operatorAction(urls links, isAllowed func(user) bool, available 
 			http.Error(w, why, http.StatusServiceUnavailable)
 			return
 		}
-		if _, _, known := c.Board.findCluster(cluster); !known || !available {
+		before, _, known := c.Board.findCluster(cluster)
+		if !known || !available {
 			http.Error(w, "The service has no such cluster, or only plans.", http.StatusNotFound)
 			return
 		}
@@ -57,8 +60,10 @@ func (c Config) operatorAction(urls links, isAllowed func(user) bool, available 
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		case errors.Is(err, errNoReason):
 			urls.writeMessagePage(w, http.StatusBadRequest, cluster+" was not paused", err.Error())
+		case err != nil && path.Base(r.URL.Path) == "pause":
+			urls.writeAnswer(w, http.StatusBadGateway, "unpaused", describeFailedPause(before, r.PostFormValue("reason"), err))
 		case err != nil:
-			urls.writeMessagePage(w, http.StatusBadGateway, "The state store did not confirm the change", err.Error())
+			urls.writeMessagePage(w, http.StatusBadGateway, cluster+describePauseState(before), describeUnconfirmed(err))
 		case replaced != nil:
 			text := fmt.Sprintf("Your pause has replaced this one: %s. Resume ends both, so ask that user first.", replaced)
 			urls.writeMessagePage(w, http.StatusOK, cluster+" was already paused", text)
@@ -66,6 +71,28 @@ func (c Config) operatorAction(urls links, isAllowed func(user) bool, available 
 			http.Redirect(w, r, urls.Link("clusters", cluster), http.StatusSeeOther)
 		}
 	}
+}
+
+// failedPause is the content of the page after a pause has failed. It has the form again, with the reason that was entered.
+type failedPause struct{ Cluster, Text, Reason string }
+
+func describeFailedPause(cluster Cluster, reason string, err error) page {
+	return page{
+		Title: cluster.Name + describePauseState(cluster),
+		Data:  failedPause{Cluster: cluster.Name, Text: describeUnconfirmed(err), Reason: reason},
+	}
+}
+
+// describePauseState goes by what the service has last read, because that is what it acts on.
+func describePauseState(cluster Cluster) string {
+	if cluster.Pause != nil || cluster.Sync == status.Paused {
+		return " is still paused"
+	}
+	return " is not paused"
+}
+
+func describeUnconfirmed(err error) string {
+	return fmt.Sprintf("The state store did not confirm the change: %v. If it has saved it nonetheless, the cluster's page will show that.", err)
 }
 
 func explainRefusal(who user) string {

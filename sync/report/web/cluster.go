@@ -81,16 +81,26 @@ func (c Cluster) OtherProblems() []status.Explanation {
 	return c.explainAll(slices.DeleteFunc(problems, isShown))
 }
 
-// ShownCommit returns the commit to show beside the reasons. During a halt that is the one to revert, and not the branch's last.
-func (c Cluster) ShownCommit() Commit {
-	blamed := c.Operation.HaltedBy
-	switch {
-	case !c.Operation.Halted, blamed == c.Commit.Hash:
-		return c.Commit
-	case blamed == c.LastChange.Hash:
-		return c.LastChange
+// ShownCauses returns the newest of the commits that the status is about.
+func (c Cluster) ShownCauses() []status.Cause { return c.Causes[c.OlderCauses():] }
+
+// OlderCauses counts the causes that are not shown.
+func (c Cluster) OlderCauses() int { return max(0, len(c.Causes)-status.MaxShownCauses) }
+
+// Notes returns the notices that [Cluster.Text] does not show, such as what stays in AWS after a hand-back. Those of the upkeep have
+// their own table.
+func (c Cluster) Notes() (notes []string) {
+	if len(c.Headlines()) == 0 {
+		return nil
 	}
-	return Commit{Hash: blamed}
+
+	for _, notice := range condition.Fold(c.Notices) {
+		isUpkeep := func(item upkeep.Item) bool { return item.Why.IsSame(notice) }
+		if !slices.ContainsFunc(c.Upkeep, isUpkeep) {
+			notes = append(notes, condition.ShortenNames(notice.String(), c.Name))
+		}
+	}
+	return notes
 }
 
 // FailedWorkers returns the IDs of the instances that are not Ready nodes. AWS may still have them in service.

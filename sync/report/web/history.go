@@ -5,11 +5,13 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // A Journal has the records that the UI shows. [audit.Log] implements it.
@@ -94,7 +96,16 @@ type historyData struct {
 
 // isAbout reports whether a record applies a commit, or was written while that was the head.
 func isAbout(record audit.Record, commit string) bool {
-	return record.Commit == commit || changelog.Index(record.Commits, commit) >= 0
+	isListed := func(listed changelog.Commit) bool { return isHashOf(listed.Hash, commit) }
+	return isHashOf(record.Commit, commit) || slices.ContainsFunc(record.Commits, isListed)
+}
+
+// minHashLength is the length of the shortest hash that Quorate prints.
+const minHashLength = 7
+
+// isHashOf reports whether a hash from a URL, which may be short, names a commit.
+func isHashOf(commit, hash string) bool {
+	return commit == hash || (len(hash) >= minHashLength && strings.HasPrefix(commit, hash))
 }
 
 // historyPage returns the page with a cluster's history, limited to one commit if the request names one. It returns false if
@@ -114,7 +125,8 @@ func (b *Board) historyPage(r *http.Request) (page, bool) {
 	_, hasStatus := b.statuses[cluster]
 	b.mu.Unlock()
 
-	statusMatches := hasStatus && (commit == "" || commit == current.Commit.Hash)
+	isCause := slices.ContainsFunc(current.Causes, func(cause status.Cause) bool { return isHashOf(cause.Commit, commit) })
+	statusMatches := hasStatus && (commit == "" || isHashOf(current.Commit.Hash, commit) || isCause)
 	if statusMatches || (current.Running != nil && matches(current.Running.Record)) {
 		data.Now = &current
 	}
@@ -145,7 +157,7 @@ func historyCrumb(cluster string) breadcrumb {
 // findRecord returns the requested record, whether its reconcile is running or not.
 func (b *Board) findRecord(r *http.Request) (Reconcile, bool) {
 	isRequested := func(record audit.Record) bool {
-		return record.ID == r.PathValue("id") && record.Commit == r.PathValue("commit")
+		return record.ID == r.PathValue("id") && isHashOf(record.Commit, r.PathValue("commit"))
 	}
 
 	// The running one comes first, because it may move to the history in between.

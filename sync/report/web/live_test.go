@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/report/audit"
+	"github.com/quorate/quorate/sync/report/cause"
 	"github.com/quorate/quorate/sync/report/rollouts"
 )
 
@@ -33,7 +34,7 @@ func boardWithAllStates(t *testing.T) *Board {
 	b.setResult(ha, headCommit, rolling)
 	b.SetRollouts(ha, []rollouts.Record{{
 		ID: "A", Cluster: ha, Commit: commit, Change: "upgrade Kubernetes from 1.35.5 to 1.36.3", State: rollouts.InProgress, Created: noon, Started: noon,
-		PullRequest: rollouts.PullRequest{Number: 7, URL: "https://git.example.com/pulls/7"}, Approvers: "ada", Instances: 5, Replaced: 1, LowestQuorum: rollouts.Quorum{Healthy: 2, Members: 3},
+		PullRequest: cause.PullRequest{Number: 7, URL: "https://git.example.com/pulls/7"}, Approvers: "ada", Instances: 5, Replaced: 1, LowestQuorum: rollouts.Quorum{Healthy: 2, Members: 3},
 		Diff: []rollouts.DiffLine{{Resource: "cluster", Field: "spec.kubernetesVersion", Old: "1.35.5", New: "1.36.3"}}, Remaining: []string{"i-1"},
 		Reason: rollouts.Reason{Code: condition.CodeInstanceDraining, Message: "draining"}, Published: rollouts.Published{Start: true},
 	}})

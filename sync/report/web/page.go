@@ -25,14 +25,19 @@ type page struct {
 	Who   user
 	// CanPause is false if the service runs with --plan-only.
 	CanPause bool
+	// IsManaged is set on the page of a plan if its cluster has a page too. A pull request may add a cluster.
+	IsManaged bool
 	// Data is the page's content, which the API returns as JSON. For a message page it is a string.
 	Data any
 }
 
 // Live reports whether the page should update itself. Message pages do not.
 func (p page) Live() bool {
-	_, isMessage := p.Data.(string)
-	return !isMessage
+	switch p.Data.(type) {
+	case string, failedPause:
+		return false
+	}
+	return true
 }
 
 // A listRow is the data of one row in the list of clusters.

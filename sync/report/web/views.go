@@ -63,7 +63,9 @@ func (c Config) views() []view {
 			path:     "/plans/{head}/{cluster}",
 			template: "plan",
 			buildPage: func(r *http.Request) (page, bool) {
-				return c.Plans.planPage(r.PathValue("head"), r.PathValue("cluster"))
+				p, found := c.Plans.planPage(r.PathValue("head"), r.PathValue("cluster"))
+				_, _, p.IsManaged = c.Board.findCluster(r.PathValue("cluster"))
+				return p, found
 			},
 		},
 	}
@@ -114,9 +116,16 @@ func (l links) writeView(w http.ResponseWriter, r *http.Request, v view, content
 
 // writeMessagePage responds with a page that has a title, one sentence and a link to the list of clusters.
 func (l links) writeMessagePage(w http.ResponseWriter, code int, title, text string) {
+	l.writeAnswer(w, code, "said", page{Title: title, Data: text})
+}
+
+// writeAnswer responds with a page that is no view.
+func (l links) writeAnswer(w http.ResponseWriter, code int, template string, p page) {
+	p.links = l
+	p.Path = []breadcrumb{{Name: p.Title}}
+
 	var body bytes.Buffer
-	// This cannot fail, because the data are plain strings.
-	_ = templates.ExecuteTemplate(&body, "said", page{links: l, Title: title, Path: []breadcrumb{{Name: title}}, Data: text})
+	_ = templates.ExecuteTemplate(&body, template, p) // this cannot fail, because the data are plain strings
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(code)
 	w.Write(bytes.Map(dropUnprintable, body.Bytes()))

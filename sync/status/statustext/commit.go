@@ -29,13 +29,13 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 	case s.Sync == status.Failed:
 		return commitstatus.Error, commitstatus.Describe(why)
 	case s.Sync == status.Blocked && reconcile.Refused:
-		return commitstatus.Failure, describe("refused: ")
+		return commitstatus.Failure, describe(CausePrefix(s) + "refused: ")
 	case shouldReportOutage(s):
 		return commitstatus.Error, commitstatus.Describe(s.Health.WorstFinding().Prefix("down: "))
 	case s.Sync == status.Blocked && reconcile.Gated && !reconcile.Stuck:
 		return commitstatus.Pending, describe("blocked: ") // the commit is valid, and will be applied unchanged
 	case s.Sync == status.Blocked:
-		return commitstatus.Failure, describe(haltedCommitPrefix(s))
+		return commitstatus.Failure, describe(CausePrefix(s))
 	case !why.IsSet():
 		return commitstatus.Pending, upgradeStepPrefix(s) + s.Summary
 	case reconcile.Gated, reconcile.Refused, reconcile.Outcome == status.OutcomeLocked:
@@ -44,14 +44,16 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 	return commitstatus.Pending, describeWait(s, waited)
 }
 
-// haltedCommitPrefix returns a text such as "commit 6d1e607: " if the rollout of an earlier commit has halted, and otherwise "".
-// Without it, the author of a later commit would revert the wrong one.
-func haltedCommitPrefix(s status.Status) string {
-	commit := s.Operation.HaltedBy
-	if commit == "" || commit == s.Commit || !s.SyncReason().IsSame(s.Operation.Halt) {
+// CausePrefix returns a text such as "commit 6d1e607: " if an earlier commit is at fault, and otherwise "". Without it, the author of a
+// later commit would revert the wrong one.
+func CausePrefix(s status.Status) string {
+	why := s.SyncReason()
+	causes := s.CausesOf(why.MessageID)
+	isFault := why.IsHalt() || why.Who == condition.Author
+	if len(causes) == 0 || s.IsCause(s.Commit) || !isFault || why.Is(condition.NotApproved) { // that names its commit itself
 		return ""
 	}
-	return fmt.Sprintf("commit %.7s: ", commit)
+	return fmt.Sprintf("commit %.7s: ", causes[len(causes)-1].Commit)
 }
 
 // omittableTexts returns the substrings to drop first from a description that is too long: the cluster's name, and the group of

@@ -36,6 +36,7 @@ func WriteCluster(w io.Writer, s status.Status, now time.Time, paint Painter) er
 	d.writeField("Region", s.Region)
 	d.writeField("Kubernetes", s.Kubernetes)
 	d.writeField("Commit", fmt.Sprintf("%.7s", s.Commit))
+	d.writeCauses()
 	d.writeField("Service", DescribeService(s.Service))
 	if s.Service.HasOtherManifests {
 		d.writeField("Warning", otherManifests)
@@ -85,6 +86,22 @@ func (d *details) writeField(label, value string) {
 	}
 }
 
+// writeCauses writes the commits that the status is about, unless that is only the one that it has been read from.
+func (d *details) writeCauses() {
+	causes := d.status.Causes
+	if len(causes) == 1 && causes[0].Commit == d.status.Commit {
+		return
+	}
+
+	older := max(0, len(causes)-status.MaxShownCauses)
+	if older > 0 {
+		d.writeField("Caused by", printable.Count(older, "older commit"))
+	}
+	for _, cause := range causes[older:] {
+		d.writeField("Caused by", cause.String())
+	}
+}
+
 // writeStates writes the operation, the health and the sync, each with its conditions.
 func (d *details) writeStates() {
 	s := d.status
@@ -125,6 +142,7 @@ func (d *details) writeConditions(conditions ...condition.Condition) {
 		d.writeLine(indent+indent, describeActor(explained, d.now))
 		if !d.said[explained.Remedy] {
 			d.writeLine(indent+indent+"next: ", explained.Remedy)
+			d.writeLine(indent+indent+"to revert: ", explained.Revert)
 			d.said[explained.Remedy] = true
 		}
 		d.writeLine(indent+indent+"details: ", explained.Details)

@@ -549,7 +549,7 @@ var healthPromises = []promise{
 		name:  "a halt names the commit to revert",
 		rule:  "blame-commit",
 		needs: `no-boot|refused-type|bad-cni`,
-		edits: []edit{runAfter("sync/report/rollouts/origin.go", "FindHaltedCommit(s status.Status) string {", "return s.Commit")},
+		edits: []edit{runAfter("sync/report/rollouts/evidence.go", "s status.Status) []cause.Commit {", "return []cause.Commit{{Hash: s.Commit}}")},
 	},
 	{
 		name:  "a recovery is notified",
@@ -573,7 +573,7 @@ var healthPromises = []promise{
 		name:  "a rollout names the commits that waited before it",
 		rule:  "audit-commit",
 		needs: `freeze|pause`,
-		edits: []edit{runAfter("sync/report/rollouts/commits.go", "unfinished = records[0].CommitRange", "unfinished.Commits = nil")},
+		edits: []edit{runAfter("sync/report/rollouts/commits.go", "part.Ahead = last.listAhead()", "if last.State != Succeeded { last.State, last.Partial = Succeeded, false }")},
 	},
 	{
 		name:  "a rollout counts the nodes that it has replaced",

@@ -48,6 +48,7 @@ func rolloutRecord(rollout rollouts.Record) audit.Record {
 		Commit:      rollout.Commit,
 		Override:    rollout.Override,
 		Maintenance: rollout.Maintenance,
+		Partial:     rollout.Partial,
 		Result:      audit.Result(rollout.State),
 		Reason:      rollout.Reason.Message,
 		Code:        string(rollout.Reason.Code),

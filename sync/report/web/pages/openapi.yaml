@@ -219,6 +219,10 @@ components:
             by: {type: string}
             since: {type: string, format: date-time}
         commit: {$ref: "#/components/schemas/Commit"}
+        causes:
+          type: array
+          description: The commits that the halt, or else the first condition, is about. Oldest first
+          items: {$ref: "#/components/schemas/Cause"}
         lastChange:
           description: The commit that has last changed its manifests, if that is known
           allOf: [{$ref: "#/components/schemas/Commit"}]
@@ -300,6 +304,16 @@ components:
         upToDate: {type: boolean, description: Missing if no plan has compared it with the manifests}
         node: {type: string, enum: [Ready, NotReady, Missing], description: "Left out for a bastion, or if the nodes could not be read"}
         outdated: {type: boolean}
+    Cause:
+      type: object
+      additionalProperties: false
+      required: [commit]
+      properties:
+        commit: {type: string}
+        subject: {type: string}
+        author: {type: string}
+        pullRequest: {type: string, description: Its URL}
+        revert: {type: string, description: The command that takes the commit back}
     Rollout:
       type: object
       additionalProperties: false
@@ -308,11 +322,13 @@ components:
         id: {type: string}
         cluster: {type: string}
         manifestDigest: {type: string}
-        commit: {type: string, description: The last commit that changed the manifests}
+        commit: {type: string, description: The newest commit that has caused it}
         author: {type: string}
         pullRequest: {type: object, required: [number, url], properties: {number: {type: integer}, url: {type: string}}}
         approvers: {type: string, description: "User names, separated by commas"}
         override: {type: string, description: The confirmation ID that overrode the rules}
+        waiting: {type: array, items: {type: string}, description: The commits whose edits wait while others go ahead}
+        partial: {type: boolean, description: The rollout leaves out the commits that wait}
         maintenance: {type: boolean, description: Instances are replaced although the manifests did not change}
         change: {type: string, description: The headline of the plan}
         summary: {type: array, description: Only for the newest rollout, items: {type: object, required: [label, lines]}}

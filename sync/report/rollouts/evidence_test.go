@@ -9,10 +9,11 @@ import (
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/report/cause"
 	"github.com/quorate/quorate/sync/status"
 )
 
-func TestFindHaltedCommit(t *testing.T) {
+func TestWhichRecordAHaltBelongsTo(t *testing.T) {
 	began := time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
 	before := began.Add(-time.Hour)
 	after := began.Add(time.Minute)
@@ -57,7 +58,7 @@ func TestFindHaltedCommit(t *testing.T) {
 		{
 			name:      "the template is inherited",
 			operation: halted,
-			records:   []Record{{Commit: "later", State: Halted, Created: before, HaltedBy: Origin{Commit: "bad"}}},
+			records:   []Record{{Commit: "later", State: Halted, Created: before, HaltedBy: cause.Commit{Hash: "bad"}}},
 			want:      "bad",
 		},
 		{
@@ -77,7 +78,7 @@ func TestFindHaltedCommit(t *testing.T) {
 			},
 			records: []Record{
 				{Commit: "pause", State: Continued, Created: before},
-				{Commit: "labels", State: Continued, Created: before, Started: before, Inherited: map[string]Origin{group.Name: {Commit: "bad"}}},
+				{Commit: "labels", State: Continued, Created: before, Started: before, Inherited: map[string]cause.Commit{group.Name: {Hash: "bad"}}},
 			},
 			want: "bad",
 		},
@@ -103,15 +104,16 @@ func TestFindHaltedCommit(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tracker := &Tracker{clusters: map[string][]Record{cluster: tt.records}}
-			if got := tracker.FindHaltedCommit(status.Status{Name: cluster, Operation: tt.operation}); got != tt.want {
-				t.Errorf("FindHaltedCommit() = %q, want %q", got, tt.want)
+			s := status.Status{Name: cluster, Operation: tt.operation}
+			if got := s.WithCauses(cause.ForStatus(tracker.findStatusCauses(Target{}, s, ""))).Operation.HaltedBy; got != tt.want {
+				t.Errorf("HaltedBy = %q, want %q", got, tt.want)
 			}
 		})
 	}
 }
 
 func TestAGroupWhoseLastNodeIsBootingKeepsItsOrigin(t *testing.T) {
-	want := map[string]Origin{group.Name: {Commit: "bad"}}
+	want := map[string]cause.Commit{group.Name: {Hash: "bad"}}
 	running := Record{Commit: "release", State: InProgress, Inherited: want}
 
 	// The plan no longer has a stage for the group, because no old node is left.
@@ -124,7 +126,7 @@ func TestAGroupWhoseLastNodeIsBootingKeepsItsOrigin(t *testing.T) {
 }
 
 func TestARolloutThatNeverStartedPassesOnWhatItInherited(t *testing.T) {
-	want := map[string]Origin{group.Name: {Commit: "bad"}}
+	want := map[string]cause.Commit{group.Name: {Hash: "bad"}}
 	waited := Record{Commit: "waited", State: Waiting, Inherited: want}
 	stages := []render.Stage{{Group: group.Ref()}, {Group: topology.AutoScalingGroup{Name: "other"}.Ref()}}
 
