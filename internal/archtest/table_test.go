@@ -306,7 +306,7 @@ var importRules = map[string]importRule{
 			"sync/reconcile/backups", "sync/branch", "sync/fleet", "sync/git/changelog", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/git/commitstatus", "sync/git/host", "sync/state/leader", "sync/state/outbox", "sync/rules/promotion", "sync/report/publishing",
 			"sync/reconcile", "sync/reconcile/planning", "sync/report/commits", "sync/report/rollouts", "sync/fleet/schedule", "sync/state", "sync/status",
-			"sync/report/metrics", "sync/report/notify", "sync/report/web",
+			"sync/report/cause", "sync/report/metrics", "sync/report/notify", "sync/report/web",
 		},
 		"it sends results to the outputs, and decides nothing about a cluster",
 	},
@@ -356,7 +356,8 @@ var importRules = map[string]importRule{
 		[]string{
 			"apply", "desired", "internal/condition", "internal/filetree", "internal/printable", "internal/watchdog",
 			"sync/report/audit", "sync/git/manifests", "sync/git/commitstatus", "sync/git/host", "sync/state/leader", "sync/rules/promotion",
-			"sync/reconcile", "sync/reconcile/planning", "sync/status", "sync/status/statustext",
+			"sync/reconcile", "sync/reconcile/planning",
+			"sync/git/changelog", "sync/report/rollouts", "sync/status", "sync/status/statustext",
 		},
 		"it turns results into commit statuses, and does not decide when a cluster is reconciled",
 	},
@@ -536,7 +537,10 @@ var importRules = map[string]importRule{
 
 	// Views, which present the status.
 	"sync/report/audit": {
-		[]string{"internal/condition", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state/outbox", "sync/state"},
+		[]string{
+			"internal/condition", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/report/cause", "sync/state/outbox",
+			"sync/state",
+		},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/report/audit/recording": {
@@ -569,16 +573,20 @@ var importRules = map[string]importRule{
 	"sync/report/metrics": {[]string{"actual/health", "diff", "internal/kopsbin", "sync/status", "sync/status/upkeep"}, viewReason},
 	"sync/report/notify": {
 		[]string{
-			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/state/outbox",
+			"internal/condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/report/cause", "sync/state/outbox",
 			"sync/report/rollouts", "sync/state", "sync/status",
 			"sync/status/upkeep",
 		},
 		viewReason,
 	},
+	"sync/report/cause": {
+		[]string{"diff", "diff/render", "internal/condition", "internal/printable", "internal/topology", "sync/git/changelog", "sync/status"},
+		"it is a pure function of commits and their edits, which all outputs share",
+	},
 	"sync/report/rollouts": {
 		[]string{
 			"desired", "diff", "diff/render", "internal/condition", "internal/lists", "internal/printable", "internal/topology",
-			"sync/git/changelog", "sync/git/host", "sync/state", "sync/status",
+			"sync/git/changelog", "sync/git/host", "sync/report/cause", "sync/state", "sync/status",
 		},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},

@@ -118,6 +118,10 @@ func TestWhatBecameOfAMergedPullRequest(t *testing.T) {
 			record: rollouts.Record{Commit: "6d1e607ed0", State: rollouts.Halted, Ended: time.Now(), Reason: rollouts.Reason{Message: "no node joined", Remedy: "revert"}},
 			want:   "no node joined (commit 6d1e607); next: revert",
 		},
+		"a commit that others overtake does not show their status": {
+			record: rollouts.Record{State: rollouts.Continued, Ended: time.Now(), Postponed: []string{"own"}},
+			want:   "waits while other commits are applied",
+		},
 		"a reverted commit is not applied with its rollout": {
 			record:       rollouts.Record{State: rollouts.Succeeded, Ended: time.Now()},
 			supersededBy: "0123456789ab",
@@ -125,7 +129,7 @@ func TestWhatBecameOfAMergedPullRequest(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.record.Commits = []changelog.Commit{{SupersededBy: c.supersededBy, PullRequest: changelog.PullRequest{Number: 7}}}
+			c.record.Commits = []changelog.Commit{{Hash: "own", SupersededBy: c.supersededBy, PullRequest: changelog.PullRequest{Number: 7}}}
 
 			wantContains(t, "the line", serviceWithRollouts(t, &commentHost{}).describeCluster(c.record, 7), c.want)
 		})

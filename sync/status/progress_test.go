@@ -116,3 +116,15 @@ func TestAProbeCountsTheGroupsAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestATerminatedNodeIsNotUpToDate(t *testing.T) {
+	group := topology.AutoScalingGroup{Name: "nodes.ha.example.com", Min: 1}
+	var in Input
+	in.Cluster.Topology, _ = topology.New(group)
+	in.State.Topology = in.Cluster.Topology
+	in.State.Instances = []topology.Instance{{ID: "old", Group: group.Ref(), State: "shutting-down", TemplateVersion: "1"}}
+
+	if upToDate := Build(in).Workers[0].Nodes[0].UpToDate; upToDate == nil || *upToDate {
+		t.Error("the plan no longer lists the node, and it is not shown as outdated")
+	}
+}

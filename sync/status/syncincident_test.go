@@ -111,7 +111,7 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 				{Build(Input{Health: health.Report{State: health.Healthy}, Rotation: Rotation{Wait: about(condition.RotationLeftOpen, "promote")}}), 600},
 				{Build(Input{}), 30},
 			},
-			want: []string{"0 warning promote", "600 recovered promote"},
+			want: []string{"0 warning promote", "600 recovered the wait for a confirmation has ended"},
 		},
 		"a failure to read the instances renews no certificate": {
 			periods: []period{{warnedOf(condition.CertificatesExpire, "nodes"), 60}, {expired, 600}, {warnedOf(condition.CertificatesExpire, "nodes"), 60}},

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"hash/maphash"
 	"reflect"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/manifest"
@@ -231,8 +231,10 @@ func newEdit(keyPath []string, before, after any) ManifestEdit {
 
 func newEditValue(keyPath []string, value any) editValue {
 	text := redact.Setting(keyPath[1:], value)
-	if freeze, isMap := value.(map[string]any); isMap && strings.HasPrefix(keyPath[0], "Rules ") && keyPath[len(keyPath)-1] == "freezes" {
-		text = describeFreeze(freeze)
+
+	// The times and the reason of a freeze in quorate.yaml are no secret: the status of each cluster shows them.
+	if own, isText := value.(string); isText && own != "" && strings.TrimSpace(keyPath[0]) == "Rules" && slices.Contains(keyPath, "freezes") {
+		text = printable.Line(own)
 	}
 
 	shown := editValue{text: printable.Shorten(text, maxEditText)}
@@ -240,20 +242,4 @@ func newEditValue(keyPath []string, value any) editValue {
 		shown.hash = maphash.String(hashSeed, fmt.Sprint(value))
 	}
 	return shown
-}
-
-// describeFreeze returns a freeze of quorate.yaml with its reason, which is no secret: the status of each cluster shows it.
-func describeFreeze(freeze map[string]any) string {
-	format := func(value any) string {
-		if at, isTime := value.(time.Time); isTime {
-			return strings.TrimSuffix(at.Format("2006-01-02 15:04"), " 00:00")
-		}
-		return fmt.Sprint(value)
-	}
-
-	text := format(freeze["from"]) + " to " + format(freeze["to"])
-	if reason := freeze["reason"]; reason != nil {
-		text += " (" + format(reason) + ")"
-	}
-	return printable.Line(text)
 }

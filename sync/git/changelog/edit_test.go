@@ -34,6 +34,16 @@ func TestListEdits(t *testing.T) {
 			want:   []string{"Cluster spec.sshAccess: removed 192.0.2.0/24", "Cluster spec.sshAccess: added 0.0.0.0/0"},
 		},
 		{
+			name:   "a freeze shows its days and its reason",
+			before: "kind: Rules\nenvironments: [{name: prod}]",
+			after:  "kind: Rules\nenvironments: [{name: prod, freezes: [{from: 2026-12-20, to: 2027-01-06, reason: the winter sale}]}]",
+			want: []string{
+				"Rules environments.prod.freezes.0.from: set to 2026-12-20",
+				"Rules environments.prod.freezes.0.reason: set to the winter sale",
+				"Rules environments.prod.freezes.0.to: set to 2027-01-06",
+			},
+		},
+		{
 			name:   "another order is an edit",
 			before: cluster + "spec: {zones: [a, b]}",
 			after:  cluster + "spec: {zones: [b, a]}",

@@ -26,6 +26,15 @@ func (r *Reader) ListInvalid(head, path string) (commits []Commit, err error) {
 		if err != nil || hash == "" {
 			return commits, err
 		}
+
+		// A file elsewhere can break the unit, by describing the same cluster. Whoever has last edited the unit is not at fault then.
+		if units, err = r.readUnits(hash); err != nil {
+			return commits, fmt.Errorf("read the manifests of commit %.10s: %w", hash, err)
+		}
+		if unexplained = keepErrorsOf(units[path], unexplained); len(unexplained) == 0 {
+			break
+		}
+
 		described, err := r.Repository.DescribeChange(gitrepo.Line{}, hash)
 		if err != nil {
 			return commits, err
@@ -44,13 +53,18 @@ func (r *Reader) ListInvalid(head, path string) (commits []Commit, err error) {
 			return commits, fmt.Errorf("find the authors of commit %.10s: %w", hash, err)
 		}
 
-		before := listErrors(units[path])
-		older := slices.DeleteFunc(slices.Clone(unexplained), func(text string) bool { return !slices.Contains(before, text) })
+		older := keepErrorsOf(units[path], unexplained)
 		commit.AddsError = len(older) < len(unexplained)
 		commits = slices.Insert(commits, 0, commit)
 		unexplained = older
 	}
 	return commits, nil
+}
+
+// keepErrorsOf returns those of the errors that a unit has.
+func keepErrorsOf(unit manifests.Unit, texts []string) []string {
+	has := listErrors(unit)
+	return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return !slices.Contains(has, text) })
 }
 
 var lineNumber = regexp.MustCompile(`\b(line|column) \d+`)

@@ -5,6 +5,7 @@ package web
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -151,5 +152,19 @@ func TestBrowserNamesAReplacedPauseAndOffersResumeFirst(t *testing.T) {
 	const isEasyToHit = "(r => r.bottom < 300 && r.height >= 44 && r.width > 200)(document.querySelector('#resume button').getBoundingClientRect())"
 	if page.Eval(isEasyToHit) != true {
 		t.Error("on a phone, Resume is not a large button at the top")
+	}
+}
+
+func TestBrowserShowsPauseAboveALongStatusOnAPhone(t *testing.T) {
+	in := observeWorkers("i-1")
+	in.Failure = condition.Of(condition.ManifestInvalid, "why", strings.Repeat("a long error ", 100))
+	pause := func(context.Context, string, state.Request) (*state.Pause, error) { return nil, nil }
+	page, _ := openCluster(t, in, Config{Pause: pause, LocalOperators: true})
+
+	if bottom := page.Eval("document.querySelector('#pause button').getBoundingClientRect().bottom").(float64); bottom > 200 {
+		t.Errorf("the button ends at %.0f pixels", bottom)
+	}
+	if width := page.Eval("document.documentElement.scrollWidth"); width != 360.0 {
+		t.Errorf("page width = %v, want 360", width)
 	}
 }

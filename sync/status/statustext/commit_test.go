@@ -69,10 +69,13 @@ func TestAHaltNamesAnEarlierCommit(t *testing.T) {
 			s := status.Status{
 				Commit:     head,
 				Conditions: []condition.Condition{tt.reason},
-				Operation:  status.Operation{Halted: true, Halt: halt, HaltedBy: tt.haltedBy},
+				Operation:  status.Operation{Halted: true, Halt: halt},
 			}
-			if got := haltedCommitPrefix(s); got != tt.want {
-				t.Errorf("haltedCommitPrefix() = %q, want %q", got, tt.want)
+			if tt.haltedBy != "" {
+				s = s.WithCauses([]status.Cause{{Commit: tt.haltedBy}})
+			}
+			if got := CausePrefix(s); got != tt.want {
+				t.Errorf("CausePrefix() = %q, want %q", got, tt.want)
 			}
 		})
 	}

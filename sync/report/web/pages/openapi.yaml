@@ -405,6 +405,7 @@ components:
       properties:
         commit: {$ref: "#/components/schemas/Commit"}
         problems: {type: array, items: {type: string}, description: What keeps manifests of the commit from being applied}
+        causes: {type: array, items: {$ref: "#/components/schemas/Cause"}, description: The commits that have brought in the problems}
         warning: {$ref: "#/components/schemas/Warning"}
         reviewWarning: {$ref: "#/components/schemas/Warning"}
     Run:
@@ -428,6 +429,7 @@ components:
         base: {type: string}
         branch: {type: string}
         pull: {type: integer}
+        pullURL: {type: string}
         risk: {type: string}
         text: {type: string}
         notes: {type: array, items: {type: string}}
