@@ -18,7 +18,6 @@ import (
 
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/internal/redact"
 	"github.com/quorate/quorate/sync/git/host"
 	"github.com/quorate/quorate/sync/report/web"
 	"github.com/quorate/quorate/sync/status"
@@ -86,7 +85,12 @@ func (s *serviceClient) fetchStatuses(ctx context.Context, problems io.Writer) (
 
 // describeFlags returns the flags with which another command asks the same service.
 func (s *serviceClient) describeFlags() string {
-	flags := "--server " + redact.URL(s.url)
+	address := s.url
+	if parsed, err := url.Parse(address); err == nil {
+		address = parsed.Redacted()
+	}
+
+	flags := "--server " + address
 	if s.tokenFile != "" {
 		flags += " --token-file " + s.tokenFile
 	}

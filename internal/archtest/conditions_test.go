@@ -107,6 +107,7 @@ func parseConditionOf(n ast.Node) (code string, names []string) {
 
 // mayInspectMessages lists the only files that may compare or search a human-readable message, each with its reason.
 var mayInspectMessages = map[string]string{
+	"sync/report/cause/cause.go":              "only its text says which field a refusal is about, and that decides only who is named",
 	"actual/discovery/users.go":               "only its description names the load balancer of a network interface",
 	"internal/kubeclient/evict.go":            "only its message tells a denial by an admission webhook from other errors",
 	"actual/discovery/apiendpoint.go":         "only its description says which load balancer a network interface belongs to",

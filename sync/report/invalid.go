@@ -24,7 +24,9 @@ type invalidUnits struct {
 }
 
 // trace finds the commits that have broken the units of a new head, and returns them by path.
-func (u *invalidUnits) trace(update branch.Update, git *gitrepo.Repo, reader *manifests.Reader, log *slog.Logger) map[string][]status.Cause {
+func (u *invalidUnits) trace(
+	update branch.Update, git *gitrepo.Repo, reader *manifests.Reader, log *slog.Logger,
+) map[string][]status.Cause {
 	head := update.Commit.Hash
 	history := changelog.Reader{Repository: git, Units: func(commit string) (map[string]manifests.Unit, error) {
 		if commit == head {

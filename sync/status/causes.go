@@ -51,7 +51,7 @@ func (s Status) IsCause(commit string) bool {
 
 // CausesOf returns the commits that one of the cluster's conditions is about. A lost node, say, is about none.
 func (s Status) CausesOf(id condition.MessageID) []Cause {
-	isHalt := s.Operation.Halted && condition.Of(id).IsHalt()
+	isHalt := s.Operation.Halted && condition.Condition{MessageID: id}.IsHalt()
 	isSyncReason := !s.Operation.Halted && s.SyncReason().Is(id) && !s.SyncReason().Is(driftSummaries...)
 	if isHalt || isSyncReason {
 		return s.Causes

@@ -556,6 +556,7 @@ var volatilePatterns = []struct {
 	{regexp.MustCompile(`since \d\d-\d\d…`), "since DATE…"}, // a commit status that is truncated between date and time
 	{regexp.MustCompile(`\b\d+ ?(h|min|m|s)( ?\d+ ?(min|m|s))*\b`), "DURATION"},
 	{regexp.MustCompile(`commit [0-9a-f]{7,10}`), "commit HASH"},
+	{regexp.MustCompile(`git revert [0-9a-f]{10}`), "git revert HASH"},
 	// Where a commit status is truncated depends on the length of its duration.
 	{regexp.MustCompile(`waiting( DURATION)?: (.{40}).*…`), "waiting DURATION: ${2}…"},
 	// What a booting instance is waiting for depends on the exact time.

@@ -70,6 +70,7 @@ Sync:       Blocked
   halted: the control plane in us-east-1a did not recover within 15 min with template version 2
     who must act: author; since … (… min); code: RollHalted
     next: revert the change, fix it, or set quorate.dev/confirm: retry-… (an annotation of the Cluster in Git)
+    to revert: git revert …
     details: instance … has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced
 `)
 

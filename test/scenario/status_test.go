@@ -36,10 +36,11 @@ func TestTheRemedyOfAPauseEndsThatPause(t *testing.T) {
 		if _, err := store.SetPause(t.Context(), state.Request{Reason: "sale", By: "ada", Source: "ui"}); err != nil {
 			t.Fatal(err)
 		}
-		wantRemedy("run quorate resume ha.example.com, and remove quorate.dev/paused from the Cluster in Git")
+		resume := "run quorate resume ha.example.com --state-store " + strings.TrimSuffix(cluster.ConfigBase, "/ha.example.com")
+		wantRemedy(resume + ", and remove quorate.dev/paused from the Cluster in Git")
 
 		n.commitManifest(small, "Remove the annotation")
-		wantRemedy("run quorate resume ha.example.com")
+		wantRemedy(resume)
 	})
 }
 

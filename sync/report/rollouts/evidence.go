@@ -76,6 +76,7 @@ func (t *Tracker) findStatusCauses(target Target, s status.Status, damagedAt str
 	why := s.SyncReason()
 	records := t.Records(s.Name)
 	isCurrent := len(records) > 0 && records[0].Digest == target.Digest
+	isRejected := s.NoUsablePlan && why.Who == condition.Author && !why.Is(condition.ManifestInvalid, condition.ManifestGone)
 
 	switch {
 	case s.Operation.Halted:
@@ -86,8 +87,7 @@ func (t *Tracker) findStatusCauses(target Target, s status.Status, damagedAt str
 		return nil
 	case isCurrent && records[0].IsOpen() && !records[0].Maintenance:
 		return records[0].findCauses(cause.Condition(why))
-	case !isCurrent && why.Who == condition.Author && !why.Is(condition.ManifestInvalid, condition.ManifestGone):
-		// Manifests that have no plan, or lack their approvals, have no record.
+	case !isCurrent && (isRejected || why.Is(condition.NotApproved)): // such manifests have no record
 		unplanned, _ := nextRange(target, s, records, Part{})
 		return cause.Find(cause.Condition(why), cause.Evidence{Commits: unplanned.Commits})
 	}

@@ -253,3 +253,19 @@ func TestDamageBelongsToWhatWasAppliedAtAHead(t *testing.T) {
 		t.Errorf("the damage follows %v, want policy", got)
 	}
 }
+
+func TestManifestsWithoutARecordHaveTheirCause(t *testing.T) {
+	pushed := branch{
+		merged(1, "cidr", changelog.ManifestEdit{Object: "Cluster", Path: "spec.networkCIDR", New: "a"}),
+		merged(2, "ssh", changelog.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "a"}),
+	}
+	for _, why := range []condition.Condition{
+		condition.Of(condition.ManifestRefused, "why", "spec.networkCIDR is not valid"),
+		condition.Of(condition.NotApproved, "commit", "cidr"),
+	} {
+		s := status.Build(status.Input{Failure: why})
+		if got := listHashes(new(Tracker).findStatusCauses(pushed.target(), s, "")); !slices.Equal(got, []string{"cidr"}) {
+			t.Errorf("%s is about %v, want cidr", why.MessageID, got)
+		}
+	}
+}

@@ -92,7 +92,8 @@ func describePauseState(cluster Cluster) string {
 }
 
 func describeUnconfirmed(err error) string {
-	return fmt.Sprintf("The state store did not confirm the change: %v. If it has saved it nonetheless, the cluster's page will show that.", err)
+	return "The state store did not confirm the change: " + err.Error() +
+		". If it has saved it nonetheless, the cluster's page will show that."
 }
 
 func explainRefusal(who user) string {
