@@ -83,12 +83,26 @@ func (s *serviceClient) fetchStatuses(ctx context.Context, problems io.Writer) (
 	return statuses, nil
 }
 
+// describeFlags returns the flags with which another command asks the same service.
+func (s *serviceClient) describeFlags() string {
+	address := s.url
+	if parsed, err := url.Parse(address); err == nil {
+		address = parsed.Redacted()
+	}
+
+	flags := "--server " + address
+	if s.tokenFile != "" {
+		flags += " --token-file " + s.tokenFile
+	}
+	return flags
+}
+
 // selectStatuses returns the statuses of the selected clusters. It fails if there are none.
 func (s *serviceClient) selectStatuses(board serviceBoard) ([]status.Status, error) {
 	var statuses []status.Status
 	for _, cluster := range board.Clusters {
 		if s.cluster == "" || s.cluster == cluster.Name {
-			statuses = append(statuses, cluster.Summarize())
+			statuses = append(statuses, cluster.Summarize().ThroughService(s.describeFlags()))
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/diff"
@@ -82,6 +83,11 @@ func (e ManifestEdit) Overwrites(earlier ManifestEdit) bool {
 
 	isInverse := e.oldValue() == earlier.newValue() && e.newValue() == earlier.oldValue()
 	return !earlier.IsItem || (isInverse && earlier.item().isKnown())
+}
+
+// Steers reports whether the edit is a pause, a resume or a confirmation.
+func (e ManifestEdit) Steers() bool {
+	return e.Path == "metadata.annotations.quorate.dev/paused" || e.Path == "metadata.annotations.quorate.dev/confirm"
 }
 
 // item returns the item that the edit of a list adds or removes.
@@ -224,7 +230,14 @@ func newEdit(keyPath []string, before, after any) ManifestEdit {
 }
 
 func newEditValue(keyPath []string, value any) editValue {
-	shown := editValue{text: printable.Shorten(redact.Setting(keyPath[1:], value), maxEditText)}
+	text := redact.Setting(keyPath[1:], value)
+
+	// The times and the reason of a freeze in quorate.yaml are no secret: the status of each cluster shows them.
+	if own, isText := value.(string); isText && own != "" && strings.TrimSpace(keyPath[0]) == "Rules" && slices.Contains(keyPath, "freezes") {
+		text = printable.Line(own)
+	}
+
+	shown := editValue{text: printable.Shorten(text, maxEditText)}
 	if shown.isAbridged() {
 		shown.hash = maphash.String(hashSeed, fmt.Sprint(value))
 	}
