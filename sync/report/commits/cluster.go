@@ -82,6 +82,14 @@ func (r *Reporter) ReportResult(
 ) (commitstatus.State, string) {
 	reported := r.reportCluster(ctx, run, result, account)
 
+	// Say that the manifests were removed while that status was being posted. Their report may have ended the pending ones already.
+	isPosted := run.skipErr == nil && !result.Status.WasCutShort(ctx) && !result.Blocker.Is(condition.NewerCommit)
+	if isPosted && reported.state == commitstatus.Pending && r.isRemoved(run.cluster) {
+		reported = newApplyStatus(commitstatus.Failure, condition.Of(condition.ManifestGone))
+		r.postApplyStatus(ctx, run.commit, run.want.Name, reported)
+		r.rollUpStale.Store(true)
+	}
+
 	// The roll-up iterates over all clusters, so it is computed only if the state of one has changed.
 	if !result.Status.WasCutShort(ctx) && r.rollUpStale.Swap(false) {
 		r.PostRollUp(ctx)

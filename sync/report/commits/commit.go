@@ -129,6 +129,9 @@ func (r *Reporter) StartRemovalReport(ctx context.Context, commit string, cluste
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.removing[cluster.Name] = commit
+	if state := r.clusters[cluster.Name]; state != nil {
+		state.removed = true // before the pending statuses are ended, so that a running reconcile ends the one that it posts later
+	}
 
 	r.removalReports.Go(func() {
 		ctx, report := watchdog.Begin(ctx, "removed clusters")
