@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,11 +38,9 @@ func (run *reconcileRun) loadAdmitted(ctx context.Context) (err error) {
 	return nil
 }
 
-// mayApplyParts reports whether the head may be taken apart. A command applies all or nothing, and a restore has its own way past the rules.
+// mayApplyParts reports whether the head may be taken apart. A command applies all or nothing.
 func (run reconcileRun) mayApplyParts(record edits.Record) bool {
-	admitted, isReadable := record.Cluster()
-	isManaged := run.mayWrite() && run.Source.TracksDrift() && !run.Hold.IsSet() && run.head.Policy.Paused == ""
-	return isManaged && record.IsKnown() && isReadable && admitted.Policy.Restore.Text == run.head.Policy.Restore.Text
+	return run.mayWrite() && run.Source.TracksDrift() && !run.Hold.IsSet() && run.head.Policy.Paused == "" && record.CanSplit(run.head)
 }
 
 // findRestWait returns what the head waits for while a part is at work, without planning it. It returns nil if the head may proceed, or
@@ -106,7 +105,7 @@ func (run reconcileRun) forPart(part edits.Part, head Result) (_ reconcileRun, i
 		if run.override = record.Override; run.override.ID != "" || record.Reverts {
 			return run, true
 		}
-		if part.IsHead || (record.IsDone && !head.Planned.HasUpkeep()) {
+		if part.IsHead {
 			return run, false
 		}
 	case edits.InOrder:
@@ -118,12 +117,15 @@ func (run reconcileRun) forPart(part edits.Part, head Result) (_ reconcileRun, i
 }
 
 // limitToPart takes out of the plan what the override of a part does not release. It fails if that cannot be done.
-func (run reconcileRun) limitToPart(result *Result) error {
+func (run reconcileRun) limitToPart(ctx context.Context, result *Result) error {
 	planned, record := result.Planned, result.admitted
 
 	planned.MarkOverridesInUse(slices.Concat(strings.Split(record.Override.ID, ","), run.part.IDs)...)
-	if run.part.Kind == "" || !planned.Compared {
+	switch {
+	case run.part.Kind == "" || !planned.Compared:
 		return nil
+	case result.lineage != continued: // the part would make the new history the known one, and the head would need no confirmation
+		return errors.New("the branch has lost the commit that was last applied")
 	}
 	if run.part.Kind == edits.Reverted || (run.part.Kind == edits.Admitted && record.Reverts) {
 		result.Planned = planned.AsRevert()
@@ -132,7 +134,11 @@ func (run reconcileRun) limitToPart(result *Result) error {
 	var err error
 	result.override = run.override
 	if run.part.Kind == edits.Released {
-		result.override, err = planned.BeginOverride(run.part, record.Override)
+		before, planErr := run.planner.PlanUnchanged(ctx, run.part.Before)
+		if result.Err = planErr; planErr != nil {
+			return planErr
+		}
+		result.override, err = planned.BeginOverride(before, run.part, record.Override)
 	}
 	if err == nil && result.override.ID != "" {
 		// A revert is not among the resources that the override has released, and needs none.
@@ -140,14 +146,13 @@ func (run reconcileRun) limitToPart(result *Result) error {
 			result.override.Released = planned.Drift.AddChangedTo(result.override.Released)
 		}
 		result.Planned, err = result.Planned.LimitTo(result.override, run.part.HasEarlier || len(record.Ahead) > 0)
-		result.isLimited = result.Planned.Plan.Digest() != planned.Plan.Digest()
 	}
 	return err
 }
 
 // asPart returns the result of a part that proceeds. rest is what the head waits for.
 func (r Result) asPart(part edits.Part, queue edits.Queue, rest rules.Verdict) Result {
-	if part.IsHead && !r.isLimited && !r.postponed.IsSet() {
+	if part.IsHead && !r.Planned.IsLimited() && !r.postponed.IsSet() {
 		return r // nothing is left
 	}
 	if !part.IsHead {
@@ -158,14 +163,7 @@ func (r Result) asPart(part edits.Part, queue edits.Queue, rest rules.Verdict) R
 	rest.Reason.Override = ""
 	r.rest, r.Due = &rest, rest.Until
 	if !r.postponed.IsSet() {
-		ahead := r.admitted.Ahead
-		if part.HasEarlier {
-			ahead = slices.Concat(ahead, part.Commits)
-		}
-		if r.override.ID == "" {
-			ahead = nil
-		}
-		r.waiting = queue.ListWaiting(part.Waiting, ahead)
+		r.waiting = queue.ListWaiting(part.Waiting, r.admitted.ListAhead(part, r.override))
 	}
 	return r
 }
@@ -186,7 +184,7 @@ func (r Result) hasProvedPart() bool {
 
 // admitEdits saves that the manifests of a plan are admitted, if it is about to be applied.
 func (run reconcileRun) admitEdits(ctx context.Context, result *Result) error {
-	if !result.AppliesManifests() {
+	if !result.AppliesManifests() || result.Planned.Plan.IsTeardown() {
 		return nil
 	}
 
@@ -221,7 +219,7 @@ func (run reconcileRun) admitEdits(ctx context.Context, result *Result) error {
 // reconcile finds the same.
 func (run reconcileRun) finishEdits(ctx context.Context, result *Result) {
 	own := result.withoutRest()
-	if !run.mayWrite() || own.Err != nil || !own.AppliesManifests() {
+	if !run.mayWrite() || own.Err != nil || !own.AppliesManifests() || own.Planned.Plan.IsTeardown() {
 		return
 	}
 
@@ -234,6 +232,9 @@ func (run reconcileRun) finishEdits(ctx context.Context, result *Result) {
 		next = next.Finish(run.Cluster, "")
 	case own.hasEndedPlan():
 		next.Override = edits.Override{}
+		if own.Planned.Rotation.IsOwed {
+			next = next.FinishAllButRotation()
+		}
 	default:
 		return
 	}

@@ -65,6 +65,14 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planChecks) 
 			return run, Result{Err: err}
 		}
 
+		// Finished manifests seldom have work, and the head's plan cannot tell: a marked node that it replaces anyway is not due there. A
+		// plan that stored its findings would take turns with the head's in the drift history.
+		if part.Kind == edits.Admitted && run.admitted.IsDone {
+			if upkeep, err := partRun.planner.PlanUnchanged(ctx, part.Cluster); err != nil || !upkeep.HasUpkeep() {
+				continue
+			}
+		}
+
 		tried := r.planManifests(ctx, partRun, checks)
 		if tried.Err != nil {
 			return run, Result{Err: tried.Err, growth: tried.growth, growthIDs: tried.growthIDs}
@@ -135,7 +143,7 @@ func (r *Reconciler) planManifests(ctx context.Context, run reconcileRun, checks
 		return result
 	}
 
-	if result.inseparable = run.limitToPart(&result); result.inseparable != nil {
+	if result.inseparable = run.limitToPart(ctx, &result); result.inseparable != nil {
 		return result
 	}
 	planned, run.override = result.Planned, result.override

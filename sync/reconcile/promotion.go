@@ -61,7 +61,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 	if isAccepted && planned.Compared && result.Err == nil {
 		outcome.Images = planned.OfferedImages()
 	}
-	if outcome.Applied && result.Err == nil {
+	if (outcome.Applied || (isDone && planned.Rotation.IsOwed)) && result.Err == nil {
 		outcome.Launches = planned.OfferedLaunches()
 	}
 

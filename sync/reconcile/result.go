@@ -42,8 +42,8 @@ type Result struct {
 	// Due is when the edits that wait behind a part must be looked at again, or zero.
 	Due time.Time
 
-	// isPlanned is set once Planned has a plan, and isLimited if an override has released only some of that.
-	isPlanned, isLimited bool
+	// isPlanned is set once Planned has a plan.
+	isPlanned bool
 	// admitted is the cluster's record of its edits. override is the one that the plan runs under, or zero.
 	admitted edits.Record
 	override edits.Override

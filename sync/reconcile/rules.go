@@ -210,7 +210,7 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 	request.ImageWait, request.Revision = imageWait, run.planner.Earlier.Revision
 	request.DestroyCount, request.Resources, request.DeletesCluster = len(destructive), planned.State.Topology.Len(), plan.IsTeardown()
 	request.Begun = hasBegun(planned, run.Cluster)
-	request.Partial = planned.WithholdsWork()
+	request.Partial = planned.IsLimited() // with overrun: finish, an admission would let the rest follow
 	return request
 }
 
@@ -226,11 +226,10 @@ func (run reconcileRun) newRulesRequest() promotion.Request {
 // describeEdits returns the edits that a plan has yet to apply. A followed image and a key that kops has rotated are none, but they are
 // no drift either, so they wait for all that an earlier environment has to prove.
 func (run reconcileRun) describeEdits(planned planning.Planned) rules.Edits {
-	settings := run.admitted.For(planned.Accepted).ListUnapplied(run.Cluster)
-	if planned.Drift == nil || planned.Images.HasUpdate() || (len(settings) == 0 && !planned.Drift.IsAsFinished) {
+	if planned.Drift == nil || planned.Images.HasUpdate() || !planned.Drift.KeepsInputs {
 		return rules.Edits{}
 	}
-	return rules.EditsOf(settings)
+	return rules.EditsOf(run.admitted.For(planned.Accepted).ListUnapplied(run.Cluster))
 }
 
 // forecast returns all that a plan waits for. The verdict cannot say that: the rules are not asked during a pause or before a

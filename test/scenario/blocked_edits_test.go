@@ -185,3 +185,19 @@ func TestARevertEndsAHaltInAFreezeWhateverElseWasAppliedOrWaits(t *testing.T) {
 		})
 	}
 }
+
+func TestAnOverrideReplacesTheNodesThatItsOwnMergeAsksFor(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.commitAndWait(withNarrowSSH(small))
+		old := n.instanceOf(workers)
+		_, id := n.commitAndWait(withAnnotation(n.manifest, "nodes", `roll-at: "`+time.Now().Format(time.RFC3339)+`"`))
+
+		n.release(id)
+		n.wantSSH(wideSSH)
+		if slices.ContainsFunc(n.last.Planned.State.Instances, func(i topology.Instance) bool { return i.ID == old && !i.IsGone() }) {
+			t.Errorf("the merge is reported as applied, and its node %s still runs", old)
+		}
+	})
+}

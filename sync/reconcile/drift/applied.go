@@ -160,6 +160,8 @@ type Finished struct {
 	Superseded bool   `json:"superseded,omitempty"`
 	// UnsizedKey leaves out the sizes of the worker groups.
 	UnsizedKey string `json:"unsizedKey,omitempty"`
+	// InputsKey leaves out all of the manifests.
+	InputsKey string `json:"inputsKey,omitempty"`
 	// Mixed has a hash of each group's mixed instances policy. Unlike a launch template, that has no versions in AWS.
 	Mixed map[topology.Ref]string `json:"mixed,omitempty"`
 }
@@ -175,7 +177,7 @@ type Revert struct {
 // withProgress returns the record after the cluster's manifests were allowed to proceed, or were fully applied.
 func (f Finished) withProgress(cluster desired.Cluster, isDone bool) Finished {
 	if isDone {
-		return Finished{Key: Key(cluster), UnsizedKey: unsizedKey(cluster), Mixed: hashMixedPolicies(cluster.Topology)}
+		return Finished{Key: Key(cluster), UnsizedKey: unsizedKey(cluster), InputsKey: inputsKey(cluster), Mixed: hashMixedPolicies(cluster.Topology)}
 	}
 
 	f.Superseded = f.Superseded || f.Key != Key(cluster)
@@ -201,6 +203,11 @@ func (f Finished) findRevert(cluster desired.Cluster) Revert {
 
 func unsizedKey(cluster desired.Cluster) string {
 	cluster.SpecDigest = cluster.UnsizedDigest
+	return Key(cluster)
+}
+
+func inputsKey(cluster desired.Cluster) string {
+	cluster.SpecDigest = ""
 	return Key(cluster)
 }
 

@@ -53,10 +53,9 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 			report.Unfinished = history.Applied.Key != "" && !history.Applied.Done
 			report.Revert = history.Applied.Finished.findRevert(in.Cluster)
 			report.Irreversible = history.Applied.Irreversible
-			report.IsAsFinished = history.Applied.Finished.UnsizedKey == unsizedKey(in.Cluster)
-			report.IsRecorded = history.Applied.Key != ""
+			report.KeepsInputs = history.Applied.Finished.InputsKey == inputsKey(in.Cluster)
 			report.Changed, report.Earlier = c.changed, history.Applied.Pending.withoutApplied(in.Cluster.Topology, in.Have)
-			report.confirmed = allConfirmed
+			report.Confirmed = allConfirmed
 			report.Recreations = c.listRecreations(slices.Concat(report.Findings, allConfirmed))
 			report.addUnmanaged(plan.Unmanaged, history, in.Now)
 			return plan, report

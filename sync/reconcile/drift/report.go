@@ -89,14 +89,14 @@ type Report struct {
 	Revert     Revert
 	// Irreversible is [Applied.Irreversible].
 	Irreversible bool
-	// IsAsFinished is set if the manifests, the keys and the followed images are those that were last fully applied, but for sizes.
-	IsAsFinished bool
+	// KeepsInputs is set if the keys and the followed images are known to be those that were last fully applied.
+	KeepsInputs bool
 	// Changed is what the manifests ask for beyond the last ones that were allowed to proceed. Earlier is what AWS still lacks of those.
-	// Neither is known unless IsRecorded is set.
 	Changed, Earlier Parts
-	IsRecorded       bool
 
 	Findings []Finding
+	// Confirmed are the findings whose correction a user has confirmed. They count as requested, so they are not in Findings.
+	Confirmed []Finding
 	// News is set only by the [Service] role, and only in the check that has saved it.
 	News []News
 	// Blocked are the corrections that are not made.
@@ -118,8 +118,6 @@ type Report struct {
 	// pending are the fields that Quorate is about to change on purpose. They are stored before the plan is applied, so that
 	// later reconciles do not take them for drift.
 	pending Parts
-	// confirmed are the findings whose correction a user has confirmed. They count as requested, so they are not in Findings.
-	confirmed []Finding
 	// isRolling is set during a rollout.
 	isRolling bool
 }

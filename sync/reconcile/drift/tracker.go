@@ -74,7 +74,7 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (diff.Plan, Report, er
 
 	// Confirmed drift keeps its serial until its correction begins. Otherwise a correction that waits for Sunday's window would be
 	// found as new drift in the next reconcile, and each confirmation would only lead to another ID.
-	history = history.withFindings(slices.Concat(report.Findings, report.confirmed), in.Now)
+	history = history.withFindings(slices.Concat(report.Findings, report.Confirmed), in.Now)
 	if !report.isRolling {
 		history.CountedInRollout = nil
 	}
@@ -108,7 +108,7 @@ func (t *Tracker) logNewFindings(findings []Finding) {
 func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time) error {
 	// Forget the confirmed drift, so that it needs a new confirmation if it returns.
 	t.saved.Seen = maps.Clone(t.saved.Seen)
-	for _, finding := range report.confirmed {
+	for _, finding := range report.Confirmed {
 		delete(t.saved.Seen, finding.key())
 	}
 

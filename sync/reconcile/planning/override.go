@@ -1,15 +1,17 @@
 package planning
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
-	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sync/rules/edits"
 )
@@ -17,51 +19,66 @@ import (
 // The manifests of a released merge lack the edits that wait, but their plan can still have more than that merge asks for: the rest of a
 // rollout that the freeze has stopped, corrections of drift, and nodes that are due for replacement. None of that is urgent.
 
-// BeginOverride returns the override for the first plan of a released part. running is the one that it joins, or zero.
-func (p Planned) BeginOverride(part edits.Part, running edits.Override) (edits.Override, error) {
-	override := edits.Override{ID: strings.Join(part.IDs, ","), IsWhole: running.IsWhole, Released: running.Released}
-	if running.ID != "" {
-		override.ID = running.ID + "," + override.ID
-	}
-	if p.Drift == nil || override.IsWhole {
+// PlanUnchanged plans manifests without storing anything, and with the images that their groups have.
+func (p Planner) PlanUnchanged(ctx context.Context, manifests desired.Cluster) (Planned, error) {
+	keepsImages := condition.Of(condition.LeftToNext, "why", "the plan is only compared with another")
+	return p.PlanWith(ctx, manifests, Options{ImageWait: keepsImages})
+}
+
+// BeginOverride returns the override for the first plan of a released part. before is the plan of [edits.Part.Before], so all that it has
+// would be there without the merge. running is the override that this one joins, or zero.
+func (p Planned) BeginOverride(before Planned, part edits.Part, running edits.Override) (edits.Override, error) {
+	override := running
+	override.ID, override.Held = strings.TrimPrefix(running.ID+","+strings.Join(part.IDs, ","), ","), nil
+	if override.IsWhole {
 		return override, nil
 	}
-
-	// The released edits would pass for drift and be left out, or unfinished ones would pass for released.
-	if !p.Drift.IsRecorded || (part.HasEarlier && !p.Drift.Unfinished) {
-		return edits.Override{}, errors.New("the record of what was last applied is lost")
-	}
-
-	var changed []topology.Ref
-	for ref, parts := range p.Drift.Changed {
-		onlyGrows := ref.Kind == topology.KindAutoScalingGroup && !part.LowersSizes && len(lists.Subtract(parts, []string{"min", "max"})) == 0
-		if !onlyGrows {
-			changed = append(changed, ref)
-		}
+	if !before.Compared || p.Drift == nil {
+		return edits.Override{}, errors.New("the manifests without it cannot be planned")
 	}
 
 	for _, change := range p.Plan.Changes {
-		_, isEarlier := p.Drift.Earlier[change.Ref]
+		ref, earlier := change.Ref, before.Plan.Change(change.Ref)
+		isGroup := ref.Kind == topology.KindAutoScalingGroup || change.IsNodePool()
+
+		// Find out whether the merge asks anything of the resource. Both plans have the added workers.
+		var edited []string
+		old, wasWanted := before.Comparison.Want.Get(ref)
+		want, isWanted := p.Comparison.Want.Get(ref)
+		if wasWanted && isWanted {
+			edited = diff.DifferingParts(want, old)
+		}
+		renews := slices.ContainsFunc(change.Old, func(instance diff.OldInstance) bool {
+			return !slices.ContainsFunc(earlier.Old, func(other diff.OldInstance) bool { return other.ID == instance.ID })
+		})
+		isOwn := earlier.Effect == diff.None || wasWanted != isWanted || len(edited) > 0 || renews
+
+		// And whether other work on it has to wait.
+		_, isUnfinished := p.Drift.Earlier[ref]
+		isContinued := slices.Contains(running.Released, ref) || (part.Replaces && isUnfinished)
+		work := withoutRoutineWork(earlier)
+		onlyGrows := work.Effect == diff.InPlace && len(work.AddedCapacity().Fields) == len(work.Fields) && isGroup
+		isDrift := before.isDrifted(ref) && !isUnfinished && !part.HasEarlier
+		hasWork := work.Effect != diff.None && !onlyGrows && !isContinued
+
+		// A new template replaces a drifted one anyway. Any other edit of a group would only carry the rest along.
+		isOverwritten := isDrift && (work.Effect != diff.Roll || slices.Contains(edited, diff.TemplatePart))
 		switch {
-		case !isEarlier, slices.Contains(running.Released, change.Ref):
-		case part.Replaces:
-			changed = append(changed, change.Ref)
-		case !slices.Contains(changed, change.Ref):
-			override.Held = append(override.Held, change.Ref)
-		case change.Ref.Kind == topology.KindAutoScalingGroup:
-			return edits.Override{}, fmt.Errorf("an earlier change of %s is unfinished", change.Ref.Name)
+		case isOwn && isGroup && hasWork && !isOverwritten:
+			return edits.Override{}, fmt.Errorf("%s has other work that waits, and cannot get one change without the other", ref.Name)
+		case isOwn, isContinued:
+			override.Released = append(slices.Clip(override.Released), ref)
+		case hasWork && !isDrift:
+			override.Held = append(override.Held, ref)
+		}
+
+		// Such as by quorate.dev/roll-at, which outdates no template.
+		if renews && hasRoutineWork(change) {
+			override.Renewed = append(slices.Clip(override.Renewed), ref)
 		}
 	}
 
-	// A new template replaces a drifted one anyway. Any other edit of a group would only carry the correction along.
-	for _, finding := range p.Drift.Findings {
-		isCarried := slices.Contains(changed, finding.Ref) && !slices.Contains(p.Drift.Changed[finding.Ref], diff.TemplatePart)
-		if finding.Ref.Kind == topology.KindAutoScalingGroup && isCarried && !finding.Blocked() && finding.Risk > diff.RiskInPlace {
-			return edits.Override{}, fmt.Errorf("it would undo a change that was made to %s outside Git", finding.Ref.Name)
-		}
-	}
-
-	override.Released = slices.Compact(topology.SortRefs(slices.Concat(override.Released, changed)))
+	override.Released = slices.Compact(topology.SortRefs(slices.Clone(override.Released)))
 	return override, nil
 }
 
@@ -76,7 +93,7 @@ func (p Planned) LimitTo(override edits.Override, hasEarlier bool) (Planned, err
 
 	// A group that was deleted outside Git returns at once, as it does in any freeze.
 	held := slices.Clone(override.Held)
-	for _, finding := range p.Drift.Findings {
+	for _, finding := range slices.Concat(p.Drift.Findings, p.Drift.Confirmed) {
 		isRepair := slices.ContainsFunc(p.Drift.Recreations, func(change diff.Change) bool { return change.Ref == finding.Ref })
 		if !finding.Blocked() && !isRepair && !slices.Contains(override.Released, finding.Ref) {
 			held = append(held, finding.Ref)
@@ -84,14 +101,18 @@ func (p Planned) LimitTo(override edits.Override, hasEarlier bool) (Planned, err
 	}
 
 	whole := p.Input(p.Cluster).Target
-	limited := p.postponeRoutineWork()
-	plan := limited.Plan
+	limited, plan := p, p.Plan
 	plan.Changes = nil
 	want := maps.Collect(p.Cluster.Topology.All())
 
-	for _, change := range limited.Plan.Changes {
+	for _, change := range p.Plan.Changes {
 		if !slices.Contains(held, change.Ref) {
-			plan.Changes = append(plan.Changes, change)
+			if !slices.Contains(override.Renewed, change.Ref) {
+				change = withoutRoutineWork(change)
+			}
+			if change.Effect != diff.None {
+				plan.Changes = append(plan.Changes, change)
+			}
 			continue
 		}
 
@@ -123,13 +144,18 @@ func (p Planned) LimitTo(override edits.Override, hasEarlier bool) (Planned, err
 
 	limited.endedHalts = maps.Clone(p.endedHalts)
 	maps.DeleteFunc(limited.endedHalts, func(group topology.Ref, _ groupstatus.Halt) bool { return slices.Contains(held, group) })
+	limited.isLimited = plan.Digest() != p.Plan.Digest()
 	return limited.withPart(plan), nil
 }
 
-// WithholdsWork reports whether [Planned.LimitTo] has left out work that the manifests ask for.
+// IsLimited reports whether [Planned.LimitTo] has left out anything.
+func (p Planned) IsLimited() bool { return p.isLimited }
+
+// WithholdsWork reports whether that includes work which the manifests ask for.
 func (p Planned) WithholdsWork() bool { return p.whole != nil }
 
 // HasUpkeep reports whether the plan corrects drift, or replaces nodes that no commit has outdated.
 func (p Planned) HasUpkeep() bool {
-	return (p.Drift != nil && p.Drift.CountCorrections() > 0) || slices.ContainsFunc(p.Plan.Changes, hasRoutineWork)
+	corrects := p.Drift != nil && p.Drift.CountCorrections()+len(p.Drift.Confirmed) > 0
+	return corrects || slices.ContainsFunc(p.Plan.Changes, hasRoutineWork)
 }

@@ -101,6 +101,7 @@ type Planned struct {
 
 	upkeep upkeep.Facts // see [Planned.UpkeepFacts]
 
+	isLimited        bool // see [Planned.IsLimited]
 	takesBackEdits   bool // see [Planned.AsRevert]
 	replacesDeadNode bool // a control-plane node is replaced now, although the quorum gate is closed
 	knowsDrifted     bool // the nodes that Karpenter means to replace are known

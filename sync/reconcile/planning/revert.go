@@ -208,5 +208,5 @@ func (p Planned) hasDrifted(ref topology.Ref, path string) bool {
 }
 
 func (p Planned) isDrifted(ref topology.Ref) bool {
-	return slices.ContainsFunc(p.Drift.Findings, func(f drift.Finding) bool { return f.Ref == ref })
+	return p.Drift != nil && slices.ContainsFunc(p.Drift.Findings, func(f drift.Finding) bool { return f.Ref == ref })
 }

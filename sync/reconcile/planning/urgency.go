@@ -69,7 +69,12 @@ func (p Planner) planAfterMerge(ctx context.Context, merge Merge) (*draft, Urgen
 			return alone, urgency, err
 		}
 
-		why := alone.limitToRelease(part, merge.Admitted)
+		before, err := p.draftPlan(ctx, part.Before, merge.planOptions())
+		if err != nil {
+			return alone, urgency, err
+		}
+
+		why := alone.limitToRelease(before.Planned, part, merge.Admitted)
 		if why == "" {
 			alone.MarkOverridesInUse(part.IDs...)
 			urgency.IsReleased, urgency.Waiting = true, part.Waiting
@@ -85,12 +90,12 @@ func (p Planner) planAfterMerge(ctx context.Context, merge Merge) (*draft, Urgen
 }
 
 // limitToRelease limits the plan of a released part as a reconcile would. It returns why that cannot be applied, or "".
-func (d *draft) limitToRelease(part edits.Part, admitted edits.Record) (why string) {
+func (d *draft) limitToRelease(before Planned, part edits.Part, admitted edits.Record) (why string) {
 	if forbidden := d.Plan.Forbidden(); len(forbidden) > 0 {
 		return forbidden[0].Reason.Cause()
 	}
 
-	override, err := d.BeginOverride(part, admitted.Override)
+	override, err := d.BeginOverride(before, part, admitted.Override)
 	if err != nil {
 		return err.Error()
 	}

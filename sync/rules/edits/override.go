@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
 )
 
@@ -136,8 +135,11 @@ func (q Queue) releaseMerges(ids []string, merges []merge) (Part, Obstacle) {
 	part.HasEarlier = len(earlier) > 0 || (!q.record.IsDone && q.finished == nil)
 	part.Replaces = len(q.unfinished) > 0 && !part.HasEarlier
 
-	admitted, _ := q.record.Cluster()
-	part.LowersSizes = desired.IsAnyLowered(admitted.WorkerSizes(), part.Cluster.WorkerSizes())
+	before, err := q.newPart(Admitted, nil)
+	if err != nil {
+		return Part{}, Obstacle{ID: ids[0], Why: err.Error()}
+	}
+	part.Before = before.Cluster
 	return part, Obstacle{}
 }
 

@@ -43,12 +43,19 @@ type step struct {
 	values values
 }
 
-// NewQueue returns the queue of a cluster. It is empty if the record is not known.
+// CanSplit reports whether the edits of the head can be told apart. A deletion replaces all other edits, and a restore has its own way past
+// the rules.
+func (r Record) CanSplit(head desired.Cluster) bool {
+	admitted, isReadable := r.Cluster()
+	return r.IsKnown() && isReadable && !head.Policy.Deletion && admitted.Policy.Restore.Text == head.Policy.Restore.Text
+}
+
+// NewQueue returns the queue of a cluster. It is empty if the head cannot be taken apart.
 func NewQueue(record Record, head desired.Cluster, history History) Queue {
-	admitted, isReadable := record.Cluster()
-	if !record.IsKnown() || !isReadable {
+	if !record.CanSplit(head) {
 		return Queue{}
 	}
+	admitted, _ := record.Cluster()
 	q := Queue{record: record, head: head, admitted: read(admitted.WithAtLeast(head.WorkerSizes())), wanted: read(head)}
 
 	q.steps = []step{{Commit: Commit{Cluster: head}, values: q.wanted.values}}
@@ -118,8 +125,8 @@ type Part struct {
 	// HasEarlier is set if edits of other commits are unfinished. Replaces is set if all unfinished edits are the merges' own, or are
 	// overwritten by them.
 	HasEarlier, Replaces bool
-	// LowersSizes is set if a group gets a lower minSize or maxSize.
-	LowersSizes bool
+	// Before is the part without the merges' edits.
+	Before desired.Cluster
 }
 
 // Admit returns the parts that may be applied while the head as a whole must wait. The caller takes the first that the rules allow.

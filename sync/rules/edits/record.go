@@ -46,10 +46,11 @@ type Override struct {
 	// ID is zero unless there is one. It has commas if several merges were released.
 	ID string `json:"id"`
 	// IsWhole is set if it is for the whole plan. Otherwise Released has the resources that the edits change, and Held those with
-	// unfinished work that goes on waiting.
+	// unfinished work that goes on waiting. Renewed are the groups whose nodes the edits replace without a new template.
 	IsWhole  bool           `json:"whole,omitempty"`
 	Released []topology.Ref `json:"released,omitempty"`
 	Held     []topology.Ref `json:"held,omitempty"`
+	Renewed  []topology.Ref `json:"renewed,omitempty"`
 }
 
 // maxUsed is how many IDs are remembered as used.
@@ -142,16 +143,43 @@ func (r Record) Admit(in Admission) Record {
 
 	next.Override = in.Override
 	next.Used = keepLast(r.Used, in.Part.IDs)
-	if in.Part.Kind == Released && (in.Part.HasEarlier || len(r.Ahead) > 0) {
-		next.Ahead = slices.Concat(r.Ahead, in.Part.Commits)
-	}
+	next.Ahead = r.ListAhead(in.Part, in.Override)
 	return next
+}
+
+// ListAhead returns [Record.Ahead] once a part is admitted under an override, or under none.
+func (r Record) ListAhead(part Part, override Override) []string {
+	switch {
+	case override.ID == "":
+		return nil
+	case part.HasEarlier, len(override.Held) > 0, len(r.Ahead) > 0:
+		return slices.Concat(r.Ahead, part.Commits)
+	}
+	return nil
+}
+
+// rotationSetting is edited to begin a key rotation.
+const rotationSetting Setting = "quorate.dev/rotate-keys"
+
+// stampLength is that of the values of [Record.Edited].
+const stampLength = 8
+
+// FinishAllButRotation returns the record once nothing is left of its manifests but a key rotation, which may wait for days.
+func (r Record) FinishAllButRotation() Record {
+	pending := r.Pending
+	r.Pending, r.Edited = nil, maps.Collect(maps.All(r.Edited))
+	for _, setting := range pending {
+		if setting.Overlaps(rotationSetting) {
+			r.Pending = append(r.Pending, setting)
+		} else {
+			r.Edited[setting] = r.SpecDigest[:stampLength]
+		}
+	}
+	return r
 }
 
 // Finish returns the record once its manifests are fully applied. commit is as in [Admission].
 func (r Record) Finish(manifests desired.Cluster, commit string) Record {
-	const stampLength = 8
-
 	r.Edited = maps.Collect(maps.All(r.Edited))
 	for _, setting := range r.Pending {
 		r.Edited[setting] = r.SpecDigest[:stampLength]

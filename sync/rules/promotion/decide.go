@@ -99,7 +99,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		verdict.Outlook = p.rulebook.Rules.Forecast(question)
 	}
 	if !request.DryRun {
-		verdict = p.looks.check(p.rulebook.Rules, question, verdict)
+		verdict = p.looks.check(p.rulebook.Rules, question, cluster.Digest, verdict)
 	}
 	if verdict.Answer != rules.Proceed {
 		p.blocked[cluster.Name] = true

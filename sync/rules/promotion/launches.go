@@ -9,7 +9,7 @@ import (
 
 // withLaunches returns the progress with what the cluster's nodes have run after a reconcile that ended at the time now.
 func (p progress) withLaunches(outcome Outcome, now time.Time) progress {
-	if !outcome.Applied || outcome.Launches == nil {
+	if outcome.Launches == nil {
 		return p
 	}
 

@@ -20,27 +20,31 @@ type looks struct {
 	// seenAt is when this process last reconciled each cluster.
 	seenAt map[string]time.Time
 	// askedAt is since when nothing else has kept a cluster from beginning.
-	askedAt map[string]time.Time
+	askedAt map[asker]time.Time
 	// awaited are the clusters that one of those waits for. The value is set until its reconcile has been asked for.
 	awaited map[string]bool
 	// lastWait is what each cluster has waited for before, at the present head.
 	lastWait map[string]rules.Verdict
 }
 
+// An asker is a cluster, and the digest of the manifests that it asks for. Its head may wait while a part of that need not.
+type asker struct{ cluster, digest string }
+
 func newLooks() looks {
-	return looks{seenAt: map[string]time.Time{}, askedAt: map[string]time.Time{}, awaited: map[string]bool{}, lastWait: map[string]rules.Verdict{}}
+	return looks{seenAt: map[string]time.Time{}, askedAt: map[asker]time.Time{}, awaited: map[string]bool{}, lastWait: map[string]rules.Verdict{}}
 }
 
 // check returns the verdict of the rules, or a wait if it would let a change begin on an old look at another cluster.
-func (l looks) check(rulebook rules.Rules, request rules.Request, verdict rules.Verdict) rules.Verdict {
+func (l looks) check(rulebook rules.Rules, request rules.Request, digest string, verdict rules.Verdict) rules.Verdict {
 	name := request.Cluster
+	asking := asker{cluster: name, digest: digest}
 	if verdict.Answer != rules.Proceed || request.Begun || request.Overridden {
-		delete(l.askedAt, name)
+		delete(l.askedAt, asking)
 		l.lastWait[name] = verdict
 		return verdict
 	}
-	if l.askedAt[name].IsZero() {
-		l.askedAt[name] = request.Now
+	if l.askedAt[asking].IsZero() {
+		l.askedAt[asking] = request.Now
 	}
 
 	var outdated []string
@@ -49,7 +53,7 @@ func (l looks) check(rulebook rules.Rules, request rules.Request, verdict rules.
 		environment := rulebook.EnvironmentFor(other.Path).Name
 		seenAt := l.seenAt[other.Cluster]
 
-		isOld := l.askedAt[name].Sub(seenAt) > maxLookAge
+		isOld := l.askedAt[asking].Sub(seenAt) > maxLookAge
 
 		// An environment may have a hundred peers. Their probes notice all but a failing check, and then ask for a reconcile.
 		var isOutdated bool
@@ -65,13 +69,13 @@ func (l looks) check(rulebook rules.Rules, request rules.Request, verdict rules.
 		}
 	}
 	if len(outdated) == 0 {
-		delete(l.askedAt, name)
+		delete(l.askedAt, asking)
 		delete(l.lastWait, name)
 		return verdict
 	}
 
 	// This wait normally takes seconds, which are not worth another commit status.
-	if wait, end := l.lastWait[name], l.askedAt[name].Add(maxLookAge); wait.Answer == rules.Wait && request.Now.Before(end) {
+	if wait, end := l.lastWait[name], l.askedAt[asking].Add(maxLookAge); wait.Answer == rules.Wait && request.Now.Before(end) {
 		wait.Until = end
 		return wait
 	}
@@ -82,7 +86,7 @@ func (l looks) check(rulebook rules.Rules, request rules.Request, verdict rules.
 func (l looks) record(outcome Outcome, now time.Time) (wasAwaited bool) {
 	cluster := outcome.Cluster
 	if outcome.Done {
-		delete(l.askedAt, cluster)
+		maps.DeleteFunc(l.askedAt, func(a asker, _ time.Time) bool { return a.cluster == cluster })
 	}
 
 	_, wasAwaited = l.awaited[cluster]
