@@ -13,7 +13,8 @@ import (
 // with the state store.
 func withFindingsOfDifference(proposal planning.Proposal) planning.Planned {
 	live := proposal.Live
-	if onlyOwnCounts := proposal.Apart != nil && proposal.Release == ""; onlyOwnCounts || len(live.Plan.Forbidden()) > 0 {
+	onlyOwnCounts := proposal.Apart != nil && proposal.Release == "" && !live.Plan.Empty()
+	if onlyOwnCounts || len(live.Plan.Forbidden()) > 0 {
 		return live
 	}
 
@@ -41,7 +42,7 @@ func (plan *clusterPlan) describeDifference(proposal planning.Proposal) {
 	switch apart := proposal.Apart; {
 	case apart != nil && proposal.Live.Plan.Empty():
 		plan.summary.Headline = apart.Shown.Headline()
-		plan.why = noCondition("takes back what is not applied yet: " + apart.Shown.ShortHeadline(maxStatusHeadline))
+		plan.why = noCondition(proposal.Difference.RiskLabel() + ": " + apart.Shown.ShortHeadline(maxStatusHeadline) + "; nothing changes in AWS")
 		plan.pending = "The merge takes back what is not applied yet, so nothing changes in AWS: " + apart.Pending + "."
 	case apart != nil:
 		plan.showApart(proposal)

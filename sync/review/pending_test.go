@@ -170,6 +170,25 @@ func TestASummaryDoesNotDependOnWhatElseIsAtWork(t *testing.T) {
 	}
 }
 
+func TestTheRevertOfAWaitingChangeShowsWhatItOpensAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		applied := clusterManifest("one.example.com")
+		granted := strings.Replace(applied, "  networkCIDR:", "  externalPolicies: {node: ['arn:aws:iam::aws:policy/Admin']}\n  networkCIDR:", 1)
+		inAWS := stateOf(t, granted)
+
+		d := newFakeEnv(t)
+		d.kops = previewingKops{sketchtest.New(t)}
+		d.observe = func(desired.Cluster) (actual.State, error) { return inAWS, nil }
+		d.push("a", map[string]string{"one": applied})
+		d.propose(1, "b", map[string]string{"one": granted})
+		d.startService(t)
+		advance(time.Second)
+
+		wantContains(t, "the comment", d.stickyComment(1, commentName), "⚠ externalPolicies.node gains", "so nothing changes in AWS")
+		wantContains(t, "the status", d.status("b", rollUpContext), "security, in place: set externalPolicies.node")
+	})
+}
+
 func TestARefreshedImageIsToldFromWhatIsPending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const name = "  name: one.example.com\n"
