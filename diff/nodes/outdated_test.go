@@ -156,11 +156,12 @@ func TestOutdatedWorkersThatAreNotReplaced(t *testing.T) {
 
 func TestAnOldInstanceKnowsThatItGetsAnotherImage(t *testing.T) {
 	lt := difftest.Template("t3.medium")
+	lt.Image = "ami-new"
 	g := difftest.Group(topology.Worker, lt)
 	resources := difftest.NewTopology(t, lt, g)
 	instance := topology.Instance{ID: "i-1", Group: g.Ref(), Template: "older", TemplateVersion: "1", State: "running"}
 
-	for launchedWith, want := range map[string]string{"ami-old": lt.Image, lt.Image: "", "": ""} {
+	for launchedWith, want := range map[string]string{"ami-old": "ami-new", "ami-new": "", "": ""} {
 		version := topology.TemplateVersion{Content: topology.LaunchTemplate{Image: launchedWith}}
 		policy := diff.Policy{TemplateVersions: map[topology.Ref]map[string]topology.TemplateVersion{lt.Ref(): {"1": version}}}
 

@@ -174,7 +174,7 @@ func TestTheRevertOfAWaitingChangeShowsWhatItOpensAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		applied := clusterManifest("one.example.com")
 		granted := strings.Replace(applied, "  networkCIDR:", "  externalPolicies: {node: ['arn:aws:iam::aws:policy/Admin']}\n  networkCIDR:", 1)
-		inAWS := stateOf(t, granted)
+		inAWS := withInstances(stateOf(t, granted))
 
 		d := newFakeEnv(t)
 		d.kops = previewingKops{sketchtest.New(t)}
