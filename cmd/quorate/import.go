@@ -10,15 +10,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/kopsbin"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/upgrade"
 )
 
 // importOptions holds the flags of quorate import.
@@ -33,14 +36,20 @@ func importCommand() *cobra.Command {
 	var opts importOptions
 	cmd := &cobra.Command{
 		Use:     "import CLUSTER --state-store s3://BUCKET/PREFIX",
-		Short:   "Export the manifests of an existing kops cluster",
+		Short:   "Export the manifests of a kops cluster, or copy a kops edit into them",
 		Example: "  quorate import ha.example.com --state-store s3://state.example.com --dir clusters",
 		Long: fmt.Sprintf(`Export the manifests of an existing cluster from its kops state store into a
 folder named after the cluster, without the defaults that kops fills in. Nothing
 in the state store or in AWS is changed, and keys and secrets are not read.
 
-Exits %d if the manifests need a correction, or the kops that must check them is
-not available; the files are still written.`, exitFailure),
+If the cluster's manifests are already below --dir, or by default in the clone,
+only the fields that were edited with kops are changed. Annotations, comments,
+files, and changes that have yet to be applied are kept. For templates, the
+edits are printed.
+
+Exits %d if the manifests need a correction, a difference is left for you to
+decide, or the kops that must check them is not available; the files are still
+written.`, exitFailure),
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -54,10 +63,11 @@ not available; the files are still written.`, exitFailure),
 	flags.StringVar(&opts.store, "state-store", "",
 		"state store: s3://bucket/prefix, or a folder with a copy of one (default $KOPS_STATE_STORE)")
 	flags.StringVar(&opts.name, "cluster", "", "same as CLUSTER (default $KOPS_CLUSTER_NAME; without either, list them)")
-	flags.StringVar(&opts.dir, "dir", ".", "folder in which to create the cluster's folder")
+	flags.StringVar(&opts.dir, "dir", ".", "folder in which to find the cluster's manifests, or else to create its folder")
 	flags.StringVar(&opts.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"),
 		"region in which to look up the bucket's location")
-	flags.BoolVar(&opts.force, "force", false, "overwrite existing files that differ")
+	flags.BoolVar(&opts.force, "force", false,
+		"take the state store's value even where that may undo a commit, and overwrite files that are no manifests")
 	flags.StringVar(&opts.role, "role-arn", "", "IAM role to assume for the state store's account")
 	flags.StringVar(&opts.externalID, "external-id", "", externalIDUsage)
 	flags.StringSliceVar(&opts.overrides, "lifecycle-overrides", nil,
@@ -120,6 +130,21 @@ func (o importOptions) run(ctx context.Context, cmd *cobra.Command) error {
 		return explainAWSError(err)
 	}
 
+	existing, found, err := o.findExisting(ctx, cmd.Flags().Changed("dir"))
+	if err != nil {
+		return err
+	}
+	if found {
+		edits := upgrade.Import{Cluster: o.name, Force: o.force}
+		if overrides != "" {
+			edits.Annotations = map[string]string{desired.LifecycleAnnotation: overrides}
+		}
+		if edits.Record, err = o.readRecord(ctx, provider); err != nil {
+			return fmt.Errorf("read what was last applied to %s: %w; to compare by hand, import it into an empty --dir", o.name, explainAWSError(err))
+		}
+		return o.importEdits(cmd, existing, cluster, edits)
+	}
+
 	if overrides != "" {
 		if err := cluster.Annotate(desired.LifecycleAnnotation, overrides); err != nil {
 			return fmt.Errorf("record the lifecycle overrides: %w", err)
@@ -141,7 +166,7 @@ func (o importOptions) run(ctx context.Context, cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	return validateImported(cmd, dir, files, version)
+	return validateImported(cmd, importTarget{name: o.name, path: dir, files: files}, version)
 }
 
 func printClusterNames(ctx context.Context, w io.Writer, store kopsstore.Store) error {
@@ -184,9 +209,17 @@ func (o importOptions) writeManifests(w io.Writer, dir string, cluster kopsstore
 	return files, nil
 }
 
+// An importTarget is the manifests that an import has written or edited.
+type importTarget struct {
+	// name is the cluster's, and path that of its folder or file. store is the state store of manifests without a configBase.
+	name, path, store string
+	// files may have other clusters too.
+	files []desired.File
+}
+
 // validateImported validates the manifests with the kops version that last updated the cluster. If that version is not available, it
 // makes the other checks, and fails.
-func validateImported(cmd *cobra.Command, dir string, files []desired.File, kopsVersion string) error {
+func validateImported(cmd *cobra.Command, target importTarget, kopsVersion string) error {
 	ctx := cmd.Context()
 	w := cmd.OutOrStdout()
 
@@ -204,7 +237,7 @@ func validateImported(cmd *cobra.Command, dir string, files []desired.File, kops
 	}
 
 	validate := func(built desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
-		if findKopsErr != nil {
+		if findKopsErr != nil || built.Name != target.name {
 			return built, nil
 		}
 
@@ -212,33 +245,38 @@ func validateImported(cmd *cobra.Command, dir string, files []desired.File, kops
 		built.Policy.KopsVersion = cmp.Or(built.Policy.KopsVersion, binary.Version)
 		return validator.validate(built, refused)
 	}
-	clusters, problems := desired.BuildChecked("", files, access.KopsSchema(ctx), validate)
+	clusters, problems := desired.BuildChecked(target.store, target.files, access.KopsSchema(ctx), validate)
 	if validator.err != nil {
 		return validator.err
 	}
 
-	if findKopsErr != nil {
-		clusters = nil // what kops has not checked must not be called ok
+	selector := target.path
+	if len(clusters) > 1 {
+		selector += " --cluster " + target.name
 	}
+
+	// What kops has not checked must not be called ok.
+	clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return findKopsErr != nil || c.Name != target.name })
 	if err := printProblems(cmd, "text", clusters, problems); err != nil {
 		return err
 	}
 
-	fmt.Fprintln(w, describeNextStep(dir, findKopsErr))
+	fmt.Fprintln(w, describeNextStep(selector, findKopsErr))
 	if findKopsErr != nil {
 		return errProblems
 	}
 	return nil
 }
 
-func describeNextStep(dir string, findKopsErr error) string {
+func describeNextStep(selector string, findKopsErr error) string {
 	if errors.Is(findKopsErr, kopsbin.ErrNotFound) {
-		return "next, to download that kops and verify its checksum: quorate plan " + dir + " --kops-sources download"
+		return "next, to download that kops and verify its checksum: quorate plan " + selector + " --kops-sources download"
 	}
-	return "next: quorate plan " + dir
+	return "next: quorate plan " + selector
 }
 
-// writeFiles writes the files into dir. Without --force, it writes nothing if one of them exists with different content.
+// writeFiles writes the files into dir. It writes nothing if one of them exists with different content, unless that is no manifest and
+// --force is set.
 func (o importOptions) writeFiles(dir string, files []desired.File) error {
 	for _, file := range files {
 		existing, err := os.ReadFile(file.Name)
@@ -248,7 +286,12 @@ func (o importOptions) writeFiles(dir string, files []desired.File) error {
 		if err != nil {
 			return fmt.Errorf("import %s: %w", o.name, err)
 		}
-		if !bytes.Equal(existing, file.Data) && !o.force {
+
+		switch {
+		case bytes.Equal(existing, file.Data):
+		case len(kopsspec.Identify(existing)) > 0: // it may have annotations, or be another cluster's
+			return fmt.Errorf("%s has other manifests, and no Cluster %s is read from its folder; move it, or choose another --dir", file.Name, o.name)
+		case !o.force:
 			return fmt.Errorf("%s exists and differs; --force overwrites it", file.Name)
 		}
 	}

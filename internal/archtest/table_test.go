@@ -486,8 +486,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/upgrade": {
 		[]string{
-			"desired", "desired/channel", "desired/layout", "desired/templates", "internal/kopsbin", "internal/lists",
-			"sync/git/manifests",
+			"desired", "desired/channel", "desired/kopsspec", "desired/layout", "desired/templates", "diff/manifest", "internal/kopsbin",
+			"internal/lists", "internal/printable", "internal/redact", "internal/topology", "internal/yamldoc", "sync/git/manifests",
 			"internal/condition", "sync/status/upkeep",
 		},
 		"it edits files, and must not be able to reach a cluster",

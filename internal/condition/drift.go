@@ -72,4 +72,13 @@ var (
 		remedy:      "{keep}",
 		explanation: "Quorate has restored what the manifests say. If the change was wanted, commit it.",
 	})
+
+	KopsEditToUndo = CodeDriftCorrecting.define("KopsEditToUndo", message{
+		actor:       Service,
+		text:        "an edit made with kops will be undone: {fields}; {do}",
+		remedy:      "{keep}",
+		shortRemedy: "to keep it, commit it",
+		explanation: "The manifests in the state store have an edit that Git lacks. Quorate undoes it as soon as no pause, window or freeze " +
+			"holds the cluster. To keep it, copy it with quorate import, and merge that first.",
+	})
 )

@@ -27,15 +27,12 @@ var (
 // finds out which it is.
 func annotationEdits(text []byte, change Change) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		start := 0
-		for _, separator := range append(documentStart.FindAllIndex(text, -1), []int{len(text)}) {
-			end := separator[0]
-			for _, edited := range annotateDocument(text[start:end], change) {
-				if !yield(slices.Concat(text[:start], edited, text[end:])) {
+		for at := range splitDocuments(text) {
+			for _, edited := range annotateDocument(text[at.start:at.end], change) {
+				if !yield(slices.Concat(text[:at.start], edited, text[at.end:])) {
 					return
 				}
 			}
-			start = end
 		}
 	}
 }

@@ -17,11 +17,10 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
-// An Editor changes versions, images and annotations in the files of a repository, and leaves every other byte as it is.
+// An Editor changes fields in the files of a repository, and leaves every other byte as it is.
 //
-// It does not trace where a value comes from, which may be a YAML anchor, a values file or a template. Instead it replaces one
-// occurrence of the old text, rereads all clusters that use the file, and keeps the replacement only if it had the intended
-// effect.
+// It does not trace where a value comes from, which may be a YAML anchor, a values file or a template. Instead it tries an edit of the
+// text, rereads all that uses the file, and keeps the edit only if it had the intended effect and no other.
 type Editor struct {
 	Listing layout.Listing
 	Reader  *manifests.Reader
@@ -73,7 +72,7 @@ func (e Editor) localName(path string) string {
 	return e.Listing.LocalName(path)
 }
 
-// An editSession is the state of one call of [Editor.Edit].
+// An editSession is the state of one call of [Editor.Edit] or [Editor.Import].
 type editSession struct {
 	Editor
 	files  map[string][]byte      // as edited so far
@@ -101,8 +100,7 @@ func (e Editor) newSession(changes []Change) editSession {
 	return editSession{Editor: e, files: map[string][]byte{}, wanted: wanted, units: units}
 }
 
-// applyChange tries each occurrence of the old value in the cluster's files. It keeps the first replacement that makes the change
-// and has no unwanted effect. If there is none, the error says why.
+// applyChange tries each occurrence of the old value in the cluster's files. If none makes the change, the error says why.
 func (s editSession) applyChange(change Change) error {
 	unit := s.units[change.Cluster]
 	before := s.parseUnit(unit, s.files)
@@ -110,21 +108,53 @@ func (s editSession) applyChange(change Change) error {
 		return nil // an earlier change has already edited a shared value
 	}
 
-	var refused, invalid []error
-	for _, file := range sourceFiles(withFiles(unit, s.files)) {
-		for data := range candidateEdits(file.Data, change) {
-			trial := maps.Clone(s.files)
-			trial[file.Path] = data
+	err := s.keepFirstEdit(unit, goal{
+		candidates: func(file templates.File) iter.Seq[[]byte] { return candidateEdits(file.Data, change) },
+		isReached: func(trial map[string][]byte) (bool, error) {
 			after := s.parseUnit(unit, trial)
 			if problems := after.Errors(); len(problems) > 0 {
-				invalid = append(invalid, errors.New(problems[0].String()))
+				return false, errors.New(problems[0].String())
+			}
+			return fieldValues(after)[change.Field] == change.To, nil
+		},
+		checkSideEffects: func(path string, trial map[string][]byte) error { return s.checkSideEffects(unit, path, trial) },
+	})
+	if !errors.Is(err, errNoPlace) || change.From == "" {
+		return err
+	}
+	from := strings.TrimPrefix(change.From, "v")
+	return fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", from)
+}
+
+// A goal is what one edit is to achieve. A trial is the session's files with one candidate.
+type goal struct {
+	// candidates yields the new texts of a file that may reach it.
+	candidates func(file templates.File) iter.Seq[[]byte]
+	// isReached fails if the trial cannot be read.
+	isReached func(trial map[string][]byte) (bool, error)
+	// checkSideEffects fails if the trial, which edits the file at path, changes something else too.
+	checkSideEffects func(path string, trial map[string][]byte) error
+}
+
+var errNoPlace = errors.New("no file of the cluster has a place for it; write it by hand")
+
+// keepFirstEdit keeps the first candidate that reaches the goal and has no unwanted effect. If there is none, the error says why.
+func (s editSession) keepFirstEdit(unit layout.Unit, goal goal) error {
+	var refused, invalid []error
+	for _, file := range sourceFiles(withFiles(unit, s.files)) {
+		for data := range goal.candidates(file) {
+			trial := maps.Clone(s.files)
+			trial[file.Path] = data
+			isReached, err := goal.isReached(trial)
+			if err != nil {
+				invalid = append(invalid, err)
 				continue
 			}
-			if fieldValues(after)[change.Field] != change.To {
+			if !isReached {
 				continue
 			}
 
-			if err := s.checkSideEffects(unit, file.Path, trial); err != nil {
+			if err := goal.checkSideEffects(file.Path, trial); err != nil {
 				refused = append(refused, err)
 				continue
 			}
@@ -134,17 +164,7 @@ func (s editSession) applyChange(change Change) error {
 	}
 
 	// An edit that had the intended effect says more than one that broke the manifests.
-	if len(refused) > 0 {
-		return refused[0]
-	}
-	if len(invalid) > 0 {
-		return invalid[0]
-	}
-	if change.From == "" {
-		return errors.New("no file of the cluster has a place for it; write it by hand")
-	}
-	from := strings.TrimPrefix(change.From, "v")
-	return fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", from)
+	return slices.Concat(refused, invalid, []error{errNoPlace})[0]
 }
 
 // checkSideEffects returns an error if the trial edit of the file at path also changes a cluster or a field that must stay as it is.

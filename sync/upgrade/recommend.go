@@ -1,7 +1,7 @@
-// Package upgrade edits manifests, so that a commit ends what is due in their clusters.
+// Package upgrade edits manifests, so that a commit ends what is due in their clusters, or keeps what was edited with kops.
 //
 // [Recommend] turns the items of package upkeep into changes, and [Editor.Edit] makes those in the text of the files. The command
-// quorate upgrade calls these two.
+// quorate upgrade calls these two, and quorate import calls [Editor.Import].
 package upgrade
 
 import (

@@ -34,26 +34,23 @@ var groupSettings = map[topology.Kind]map[string]string{
 // InstanceGroup nodes". It returns "" if none is known, or if that would show a secret.
 func findKeepingEdit(change diff.Change, finding Finding) string {
 	object, setting := findSetting(change, finding)
-	switch {
-	case setting == "" || !finding.showsValues():
+	if setting == "" || !finding.showsValues() {
 		return ""
-	case finding.Have == "" || finding.Have == "null":
+	}
+	return describeEdit(object, setting, finding.Have)
+}
+
+func describeEdit(object, setting, value string) string {
+	if value == "" || value == "null" {
 		return fmt.Sprintf("remove %s from %s", setting, object)
 	}
-	return fmt.Sprintf("set %s: %s in %s", setting, finding.Have, object)
+	return fmt.Sprintf("set %s: %s in %s", setting, value, object)
 }
 
 // findSetting returns the object and the field of the manifests that decide a drifted field. setting is empty if they are unknown.
 func findSetting(change diff.Change, finding Finding) (object, setting string) {
-	if change.Want == nil {
+	if change.Want == nil || change.Ref.Kind == topology.KindStoreFile { // [KopsEdits] has those of the state store
 		return "", ""
-	}
-
-	if settings := change.Settings(); len(settings) > 0 { // someone has edited the manifest's copy in the state store
-		if !strings.HasPrefix(finding.setting, "spec.") {
-			return "", ""
-		}
-		return nameObject(settings[0].Group), finding.setting
 	}
 
 	group := topology.TagsOf(change.Want)[topology.TagGroup]
@@ -89,28 +86,47 @@ func isTagOfKops(key string) bool {
 	return key == "Name" || key == "KubernetesCluster" || slices.ContainsFunc(prefixes, hasPrefix)
 }
 
-// adviseKeeping says how the manifests can keep the findings, and for which of them that is not known.
-func adviseKeeping(findings []Finding, cluster string) string {
-	var edits, unknown []string
+// adviseKeeping says how the manifests can keep the findings and the edits that were made with kops, and for which findings that is
+// not known. It leaves out none of those edits: whoever follows the advice would lose the rest.
+func adviseKeeping(findings []Finding, kops KopsEdits, cluster string) string {
+	var ofKops, others, unknown []string
+	for _, edit := range kops.edits {
+		ofKops = append(ofKops, edit.keepingEdit)
+	}
 	for _, finding := range findings {
-		if finding.keepingEdit == "" {
+		switch {
+		case finding.keepingEdit == "" && len(ofKops) > 0 && finding.isGenerated():
+			continue
+		case finding.keepingEdit == "":
 			unknown = append(unknown, finding.shortName(cluster))
-		} else if !slices.Contains(edits, finding.keepingEdit) {
-			edits = append(edits, finding.keepingEdit)
+		case !slices.Contains(ofKops, finding.keepingEdit) && !slices.Contains(others, finding.keepingEdit):
+			others = append(others, finding.keepingEdit)
 		}
 	}
 
 	advice := "to keep it, "
-	if len(findings) > 1 {
+	if len(findings) > 1 || len(ofKops)+len(others) > 1 {
 		advice = "to keep them, "
 	}
-	if len(edits) == 0 {
+	if len(ofKops)+len(others) == 0 {
 		return advice + "make the same change in the manifests, if kops has a setting for that"
 	}
 
-	advice += printable.JoinFirst(edits, maxListed, ", ")
+	edits := ofKops
+	if len(others) > 0 {
+		edits = append(edits, printable.JoinFirst(others, maxListed, ", "))
+	}
+	advice += strings.Join(edits, ", ")
 	if len(unknown) > 0 {
 		advice += " (Quorate knows no such line for " + printable.JoinFirst(unknown, maxListed, ", ") + ")"
 	}
+	if len(ofKops) > 0 && kops.command != "" {
+		advice += "; to copy what was edited with kops into your clone, run " + kops.command
+	}
 	return advice
+}
+
+// isGenerated reports whether the finding is in a file that kops writes from the manifests in the state store.
+func (f Finding) isGenerated() bool {
+	return f.Ref.Kind == topology.KindStoreFile || f.part == diff.TemplatePart || f.Path == "userData"
 }

@@ -91,6 +91,8 @@ type Report struct {
 	Irreversible bool
 
 	Findings []Finding
+	// KopsEdits are the causes of findings that someone has made with kops; see [Tracker.FindKopsEdits].
+	KopsEdits KopsEdits
 	// News is set only by the [Service] role, and only in the check that has saved it.
 	News []News
 	// Blocked are the corrections that are not made.

@@ -52,7 +52,7 @@ func (r Report) describe(cluster string, findings []Finding) condition.Condition
 			"corrections", maxCorrections,
 			"by", by,
 			"fields", fields,
-			"keep", adviseKeeping(confirmable, cluster),
+			"keep", adviseKeeping(confirmable, r.KopsEdits, cluster),
 			"scope", describeScope(confirmable),
 			"confirm", confirmationText(r.Correct),
 		)
@@ -60,7 +60,7 @@ func (r Report) describe(cluster string, findings []Finding) condition.Condition
 		return condition.Of(condition.DriftBlocked,
 			"by", by,
 			"fields", fields,
-			"keep", adviseKeeping(confirmable, cluster),
+			"keep", adviseKeeping(confirmable, r.KopsEdits, cluster),
 			"scope", describeScope(confirmable),
 			"confirm", confirmationText(r.Correct),
 		)
@@ -130,7 +130,7 @@ func (r Report) DescribeCorrected(cluster string, done []topology.Ref) condition
 	return condition.Of(condition.DriftCorrected,
 		"by", describeActors(corrected),
 		"fields", describeFindings(corrected, cluster),
-		"keep", adviseKeeping(corrected, cluster),
+		"keep", adviseKeeping(corrected, r.KopsEdits.afterCorrection(done), cluster),
 	).WithSince(Report{Findings: corrected}.Oldest())
 }
 
@@ -143,7 +143,7 @@ func (r Report) Conflict(cluster string) condition.Condition {
 
 	return condition.Of(condition.DriftConflict,
 		"fields", describeFindings(conflicts, cluster),
-		"keep", adviseKeeping(conflicts, cluster),
+		"keep", adviseKeeping(conflicts, r.KopsEdits, cluster),
 		"scope", describeScope(conflicts),
 		"confirm", confirmationText(r.Overwrite),
 	)

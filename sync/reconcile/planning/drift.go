@@ -59,6 +59,7 @@ func (d *draft) applyDriftPolicy(ctx context.Context, open records.Store) error 
 		return err
 	}
 
+	report.KopsEdits = tracker.FindKopsEdits(in, report)
 	report.Paused = d.Cluster.Policy.Paused != ""
 	report.PausedBy = d.Cluster.Policy.PausedBy
 	d.Plan = plan
@@ -133,10 +134,14 @@ func withReportedDrift(want topology.Topology, plan diff.Plan, report drift.Repo
 	return merged
 }
 
-// ReportedDrift describes the drift that waits for a commit or a confirmation. It returns the zero condition if there is none.
+// ReportedDrift describes the drift that waits for a commit or a confirmation, or else the edits made with kops that the plan has yet
+// to undo. It returns the zero condition if there is neither.
 func (p Planned) ReportedDrift() condition.Condition {
-	if p.Drift == nil || p.Drift.CountConfirmable() == 0 {
+	if p.Drift == nil {
 		return condition.Condition{}
+	}
+	if p.Drift.CountConfirmable() == 0 {
+		return p.Drift.DescribeKopsEdits()
 	}
 	return p.Drift.Condition(p.Cluster.Name).WithSince(p.Drift.Oldest())
 }
