@@ -74,7 +74,7 @@ var (
 	})
 
 	KopsEditToUndo = CodeDriftCorrecting.define("KopsEditToUndo", message{
-		actor:       Service,
+		actor:       Author,
 		text:        "an edit made with kops will be undone: {fields}; {do}",
 		remedy:      "{keep}",
 		shortRemedy: "to keep it, commit it",

@@ -54,17 +54,31 @@ type Imported struct {
 	Differences []Difference
 }
 
-// FindCluster returns the units that describe a cluster, even if they have errors.
+// FindCluster returns the units that describe a cluster, even if they have errors. If none has its Cluster, which may be misspelled,
+// it returns those with its other documents.
 func (e Editor) FindCluster(name string) []layout.Unit {
-	hasCluster := func(file layout.File) bool {
-		return slices.ContainsFunc(kopsspec.Identify(file.Data), func(id kopsspec.Identity) bool {
-			return id.Kind == kopsspec.KindCluster && id.Name == name
-		})
+	var withCluster, withOthers []layout.Unit
+	for _, unit := range e.Listing.Units {
+		var kinds []string
+		for _, file := range unit.Files {
+			for _, id := range kopsspec.Identify(file.Data) {
+				if id.Cluster == name {
+					kinds = append(kinds, id.Kind)
+				}
+			}
+		}
+
+		if slices.Contains(kinds, kopsspec.KindCluster) || (unit.Template != nil && unit.Template.Cluster == name) {
+			withCluster = append(withCluster, unit)
+		} else if len(kinds) > 0 {
+			withOthers = append(withOthers, unit)
+		}
 	}
-	return slices.DeleteFunc(slices.Clone(e.Listing.Units), func(unit layout.Unit) bool {
-		isTemplated := unit.Template != nil && unit.Template.Cluster == name
-		return !isTemplated && !slices.ContainsFunc(unit.Files, hasCluster)
-	})
+
+	if len(withCluster) == 0 {
+		return withOthers
+	}
+	return withCluster
 }
 
 // Import copies what was edited with kops into the files of a unit, in memory.
@@ -134,10 +148,8 @@ func (s editSession) readVersions(unit layout.Unit, in Import) (all documentVers
 
 	var files []templates.File
 	for i, file := range parsed.Files {
-		_, found := kopsspec.Decode(file.Name, file.Data)
-		problems = append(problems, found...)
-
 		files = append(files, templates.File{Path: file.Name, Data: file.Data})
+		problems = append(problems, checkReadable(files[i])...)
 		if i == 0 && unit.Template != nil {
 			files[0].Path = generatedPath
 		}
@@ -149,7 +161,7 @@ func (s editSession) readVersions(unit layout.Unit, in Import) (all documentVers
 		return documentVersions{}, err
 	}
 	if _, found := all.written[kopsspec.KindCluster]; !found {
-		return documentVersions{}, fmt.Errorf("%s does not describe it; quorate validate says why", s.localName(unit.Path))
+		return documentVersions{}, fmt.Errorf("%s lacks its Cluster; correct that, or choose an empty --dir", s.localName(unit.Path))
 	}
 
 	files = nil
@@ -190,6 +202,17 @@ func (s editSession) readVersions(unit layout.Unit, in Import) (all documentVers
 		maps.Copy(all.rendered, rendered)
 	}
 	return all, nil
+}
+
+// checkReadable returns the problems of a file by itself. One is a document that YAML has, and [readDocuments] would miss.
+func checkReadable(file templates.File) []desired.Problem {
+	decoded, problems := kopsspec.Decode(file.Path, file.Data)
+	documents, _ := readDocuments(file) // a syntax error is among the problems
+	if len(documents) < len(decoded.Clusters)+len(decoded.InstanceGroups)+len(decoded.SSHCredentials)+len(decoded.Objects) {
+		const message = "its documents cannot be told apart; put a line with --- between them, and end lines with LF or CRLF"
+		problems = append(problems, desired.Problem{File: file.Path, Line: 1, Column: 1, Severity: desired.Error, Message: message})
+	}
+	return problems
 }
 
 func indexCluster(cluster string, files []templates.File) (map[string]document, error) {

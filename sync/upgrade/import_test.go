@@ -202,6 +202,14 @@ func TestImportTellsAKopsEditFromACommit(t *testing.T) {
 			files: oneFile(edited(t, base, "s3://state", "s3://other")), stored: base, force: true,
 			wantErr: "is for the cluster in s3://other.example.com/ha.example.com",
 		},
+		"a misspelled name": {
+			files: oneFile(edited(t, base, named, "  name: ha.example.org\n")), stored: base, force: true,
+			wantErr: "lacks its Cluster",
+		},
+		"lines that end in CR": {
+			files: oneFile(strings.ReplaceAll(base, "\n", "\r")), applied: base, stored: raised,
+			wantErr: "end lines with LF or CRLF",
+		},
 		"a broken file": {
 			files: oneFile(edited(t, base, "maxSize: 6", "maxSize: [6")), stored: base, force: true,
 			wantErr: "all.yaml:",

@@ -20,6 +20,8 @@ type KopsEdits struct {
 	edits []kopsEdit
 	// command copies them into a clone. It is empty if quorate import cannot read the cluster's folder.
 	command string
+	// isRecorded is set if it is known what was applied. Otherwise a commit that waits may be the cause of each.
+	isRecorded bool
 }
 
 // A kopsEdit is one field of a manifest in the state store, or a whole group.
@@ -35,10 +37,14 @@ func (t *Tracker) FindKopsEdits(in Input, report Report) KopsEdits {
 	if len(findings) == 0 {
 		return KopsEdits{}
 	}
-	applied, _ := t.saved.Applied.loadTopology(in.Cluster.Topology)
+
+	applied, isRecorded := t.saved.Applied.loadTopology(in.Cluster.Topology)
+	found := KopsEdits{isRecorded: isRecorded}
+	if isRecorded {
+		found.command = formatImport(in.Cluster)
+	}
 
 	// A service that only plans stores no record for quorate import to read. It knows that Git has not changed since AWS matched it.
-	found := KopsEdits{command: formatImport(in.Cluster)}
 	if found.command != "" && in.NeverApplied && report.PreviouslyApplied {
 		found.command += " --force"
 	}
@@ -122,7 +128,7 @@ func (k KopsEdits) afterCorrection(done []topology.Ref) KopsEdits {
 // DescribeKopsEdits returns a condition if the plan undoes edits that were made with kops, and otherwise zero. Say that a freeze holds
 // the plan: the status would otherwise speak only of "the change" that waits, and offer to release it.
 func (r Report) DescribeKopsEdits() condition.Condition {
-	if len(r.KopsEdits.edits) == 0 || r.Refused {
+	if len(r.KopsEdits.edits) == 0 || !r.KopsEdits.isRecorded || r.Refused {
 		return condition.Condition{}
 	}
 

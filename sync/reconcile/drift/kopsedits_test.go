@@ -37,11 +37,14 @@ func snapshotOf(t *testing.T, resources topology.Topology) Snapshot {
 
 var batchManifest = topology.StoreFile{Path: "instancegroup/batch"}.Ref()
 
-// reportKopsEdit returns the report for three versions of the group batch.
+// reportKopsEdit returns the report for three versions of the group batch. Without applied, the record is lost.
 func reportKopsEdit(t *testing.T, policy desired.DriftPolicy, applied, inGit, stored string) Report {
 	t.Helper()
 	cluster := desired.Cluster{Name: "ha", ConfigBase: "s3://state/prod/ha", SpecDigest: applied, Policy: desired.Policy{Drift: policy}}
 	history := History{Serial: 1, Applied: Applied{Key: Key(cluster), Done: true, Snapshot: snapshotOf(t, storeWith(t, applied))}}
+	if applied == "" {
+		history.Applied = Applied{}
+	}
 	cluster.SpecDigest, cluster.Topology = inGit, storeWith(t, inGit)
 
 	have := storeWith(t, stored)
@@ -71,6 +74,7 @@ func TestTheStatusNamesEachKopsEditThatWillBeUndone(t *testing.T) {
 				"to keep it, set spec.kubelet.maxPods: 60 in InstanceGroup batch" + importAdvice,
 		},
 		"a commit has kept all of it": {applied: "maxSize: 1", inGit: "maxSize: 3, minSize: 2", stored: "maxSize: 3"},
+		"the record is lost":          {inGit: "maxSize: 3", stored: "maxSize: 1"},
 		"a commit waits":              {applied: "maxSize: 1", inGit: "maxSize: 3", stored: "maxSize: 1"},
 		"a group was deleted": {
 			applied: "maxSize: 1", inGit: "maxSize: 1",
