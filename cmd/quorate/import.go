@@ -290,7 +290,7 @@ func (o importOptions) writeFiles(dir string, files []desired.File) error {
 		switch {
 		case bytes.Equal(existing, file.Data):
 		case len(kopsspec.Identify(existing)) > 0: // it may have annotations, or be another cluster's
-			return fmt.Errorf("%s has other manifests, and no Cluster %s is read from its folder; move it, or choose another --dir", file.Name, o.name)
+			return fmt.Errorf("%s has other manifests, or is ignored; move it, or choose another --dir", file.Name)
 		case !o.force:
 			return fmt.Errorf("%s exists and differs; --force overwrites it", file.Name)
 		}

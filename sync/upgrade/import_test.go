@@ -236,7 +236,9 @@ func TestImportKeepsTheLayout(t *testing.T) {
 	crlf := func(text string) string { return strings.ReplaceAll(text, "\n", "\r\n") }
 
 	documents := strings.Split(base, "---\n")
-	split := map[string]string{"c.yml": documents[0], "1.yaml": documents[1], "2.yaml": documents[2], "3.yaml": documents[3], "team/n.yaml": documents[4]}
+	split := map[string]string{
+		"c.yml": documents[0], "1.yaml": documents[1], "2.yaml": documents[2], "3.yaml": documents[3], "team/n.yaml": documents[4],
+	}
 	with := func(name, text string) map[string]string {
 		files := maps.Clone(split)
 		files[name] = text
