@@ -97,6 +97,8 @@ type Report struct {
 	Findings []Finding
 	// Confirmed are the findings whose correction a user has confirmed. They count as requested, so they are not in Findings.
 	Confirmed []Finding
+	// KopsEdits are the causes of findings that someone has made with kops; see [Tracker.FindKopsEdits].
+	KopsEdits KopsEdits
 	// News is set only by the [Service] role, and only in the check that has saved it.
 	News []News
 	// Blocked are the corrections that are not made.
