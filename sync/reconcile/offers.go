@@ -38,7 +38,7 @@ func describeReleaseFailure(part edits.Part, tried Result) releaseFailure {
 
 // withOffers returns the result of a head that waits, with the overrides that would release its merges.
 func (r Result) withOffers(queue edits.Queue, failure releaseFailure) Result {
-	if r.admitted.HasFinishedPart() {
+	if r.admitted.HasFinishedPart() || (r.admitted.IsPart && r.Planned.Pause().IsSet()) {
 		r.waiting = queue.ListWaiting(queue.Unadmitted(), r.admitted.Ahead)
 	}
 	if r.Err != nil || !isGated(r.Verdict) {

@@ -71,7 +71,7 @@ func (run reconcileRun) askRules() rules.Verdict {
 // findHeadWait returns why the head's plan is not applied, if a part of it may be. Otherwise it returns nil.
 func (run reconcileRun) findHeadWait(head Result) *rules.Verdict {
 	planned := head.Planned
-	isStopped := head.Err != nil || planned.Pause().IsSet() || planned.Restore.IsActive()
+	isStopped := planned.Pause().IsSet() || planned.Restore.IsActive()
 	if isStopped || head.lineage != continued || !run.mayApplyParts(head.admitted) {
 		return nil
 	}

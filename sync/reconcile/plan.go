@@ -47,14 +47,23 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planChecks) 
 	isHeadPlanned := rest == nil
 	if isHeadPlanned {
 		result = r.planManifests(ctx, run, checks)
-		if rest = run.findHeadWait(result); rest == nil {
+		if result.Err != nil {
 			return run, result
 		}
-		run.admitted = result.admitted
+		rest, run.admitted = run.findHeadWait(result), result.admitted
+	}
+
+	// A pause stops a part too, and does not make the commits behind it belong to its rollout.
+	hasPausedPart := run.admitted.IsPart && result.Planned.Pause().IsSet()
+	if rest == nil && !hasPausedPart {
+		return run, result
+	}
+	queue := edits.NewQueue(run.admitted, run.head, run.Source.ListCommits(ctx, run.admitted.Base, run.Commit))
+	if rest == nil {
+		return run, result.withOffers(queue, releaseFailure{})
 	}
 
 	// Take the first part that the rules allow.
-	queue := edits.NewQueue(run.admitted, run.head, run.Source.ListCommits(ctx, run.admitted.Base, run.Commit))
 	release := releaseFailure{obstacle: queue.FindObstacle()}
 	for _, part := range queue.Admit() {
 		partRun, isWorthAPlan := run.forPart(part, result)
