@@ -119,3 +119,19 @@ func TestARemovalDoesNotHaltWhileItsWavesMove(t *testing.T) {
 		t.Errorf("RemovalHalt() = %q after the pods stood still, want %q", got, condition.RemovalHalted)
 	}
 }
+
+func TestANodeThatOnlyBootsPostponesNoDrain(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.startRollout()
+
+	r.launch(groupB, "i-added", "old")
+	r.setFate(groupstatus.Replace, "i-added")
+	r.in.Kubernetes.Nodes.ByInstance["i-added"] = kube.Node{Name: "i-added", Instance: "i-added"}
+	if r.reconcile(2); r.Evictions.NeedsFixFirst("i-a1") {
+		t.Error("a drain makes way for a node that an autoscaler has just added")
+	}
+	if r.reconcile(10); !r.Evictions.NeedsFixFirst("i-a1") {
+		t.Error("no drain makes way for that node once its time is up")
+	}
+}

@@ -45,7 +45,7 @@ type subject struct {
 	// isUnchanged is set for an old worker on which the rollout has changed nothing, not even an addon.
 	isUnchanged bool
 	// isFromEarlierCommit is set if an earlier commit of this rollout launched it, and the plan replaces it again. One with a
-	// launch template from the baseline counts only if it is failing.
+	// launch template from the baseline counts only if it has failed.
 	isFromEarlierCommit bool
 }
 
@@ -61,12 +61,6 @@ func assessSubject(v *view, record *Record, problems map[string]Problem, id stri
 		isUnvalidated: record.needsValidation(v, id),
 	}
 	s.Problem, s.isFailing = problems[id]
-
-	if v.in.Dispositions[id].IsOld() && record.Baseline.Instances[id] {
-		s.isUnchanged = instance.Role == topology.Worker && len(record.Addons) == 0
-	} else if v.in.Dispositions[id].IsOld() {
-		s.isFromEarlierCommit = !record.Baseline.Templates[instance.Template] || s.isFailing
-	}
 
 	s.since = instance.Launched
 	if s.watch != nil {
@@ -85,6 +79,15 @@ func assessSubject(v *view, record *Record, problems map[string]Problem, id stri
 	}
 	s.until = s.since.Add(limit)
 	s.isOverdue = s.isFailing && !s.Unknown && groupstatus.IsLate(s.since, limit, v.in.At)
+
+	// Say an autoscaler adds a node to a group that waits for its turn. If that counted as damage while it boots, each drain that waits
+	// for a wave would make way for its fix, and another node would be cordoned instead.
+	isOnlyBooting := s.isBootingWorker() && s.Starting
+	if v.in.Dispositions[id].IsOld() && record.Baseline.Instances[id] {
+		s.isUnchanged = instance.Role == topology.Worker && len(record.Addons) == 0
+	} else if v.in.Dispositions[id].IsOld() {
+		s.isFromEarlierCommit = !record.Baseline.Templates[instance.Template] || (s.isFailing && !isOnlyBooting)
+	}
 	return s
 }
 
