@@ -117,24 +117,29 @@ func (s groupState) continueDrains() (batch Batch) {
 	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool { return !inst.Blocked && !inst.Draining })
 	mayTryOthers := othersWaiting && postponed < maxPostponedBatches*(s.maxSurge+s.maxUnavailable)
 
-	hasCanary := false
+	// A commit in the middle of a batch brings a template that has not worked yet. It may cost only one of the batch's nodes, even if
+	// the others are empty: they can still take pods, and their successors may never boot.
+	canary := ""
+	for _, inst := range s.old {
+		if inst.Draining && inst.isValidated() && (canary == "" || inst.Empty) {
+			canary = inst.ID
+		}
+	}
+
 	for _, inst := range s.old {
 		if !inst.Draining {
 			continue
 		}
 
 		batch.Continue = append(batch.Continue, inst.ID)
-		if !inst.isValidated() || inst.Empty {
+		if !inst.isValidated() {
 			continue
 		}
 
-		// A commit in the middle of a batch brings a template that has not worked yet. It may cost only one of the batch's nodes.
-		if !s.canaryReady && hasCanary {
+		if !s.canaryReady && inst.ID != canary {
 			batch.Return = append(batch.Return, inst.ID)
 		}
-		hasCanary = true
-
-		if mayTryOthers && !inst.Cordoned {
+		if mayTryOthers && !inst.Cordoned && !inst.Empty {
 			batch.MayPostpone = append(batch.MayPostpone, inst.ID)
 		}
 	}

@@ -345,10 +345,17 @@ func TestWhichDrainsContinue(t *testing.T) {
 			wantWait:  condition.CanaryFirst,
 		},
 		{
-			name:      "a node that is empty or broken does not return",
+			name:      "that one is empty if possible, and a broken node does not return",
 			group:     Group{Desired: 3, Settings: maxUnavailable(3)},
 			instances: []Instance{old("a1").draining().notReady(), old("b1").draining(), old("c1").empty()},
-			want:      Batch{Continue: []string{"a1", "b1", "c1"}},
+			want:      Batch{Continue: []string{"a1", "b1", "c1"}, Return: []string{"b1"}},
+			wantWait:  condition.CanaryFirst,
+		},
+		{
+			name:      "a second empty node returns too",
+			group:     Group{Desired: 2, Settings: maxUnavailable(2)},
+			instances: []Instance{old("a1").empty(), old("b1").empty()},
+			want:      Batch{Continue: []string{"a1", "b1"}, Return: []string{"a1"}},
 			wantWait:  condition.CanaryFirst,
 		},
 		{
