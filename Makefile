@@ -104,9 +104,13 @@ include hack/programs.mk
 ##@ Measure
 
 # The clusters of ONLY=large, each as WORKERS:SURGE. The surge "default" leaves rollingUpdate unset for both tools.
-# +service adds the load balancer of a Service, and +ingress an attached target group.
-SIZES ?= 3:default 10:default 30:default 100:default 10:default+ingress 100:default+ingress \
-	10:1 10:1+service 10:1+ingress 10:3 100:1 100:10 100:10+service 100:10+ingress 100:25 1000:250
+# The workers are one group in one zone. With +zonal they are a group in each of three zones, and with +across-zones one group in all three.
+# "company" in place of their number is twelve unequal groups. +service adds the load balancer of a Service, and +ingress an attached
+# target group. +upgrade also replaces the control plane, and +control-plane only that. +relabel adds a tag and a label in place instead.
+SIZES ?= 3:default+zonal 6:default+zonal 12:default+zonal 12:default+zonal+service 12:default+zonal+ingress 30:default+zonal \
+	99:default+zonal company:default 12:default+zonal+upgrade 3:default+zonal+control-plane \
+	3:default 10:default 30:default 100:default 10:default+ingress 100:default+ingress \
+	10:1 10:1+service 10:1+ingress 10:3 100:1 100:10 100:10+service 100:10+ingress 100:25 1000:250 1000:1+relabel
 
 .PHONY: bench
 bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan|interfaces|large, CLUSTERS="1 10 100", FLAGS=-details

@@ -87,7 +87,8 @@ func (c *cluster) ingress() *balancer {
 func (c *cluster) attachIngress() {
 	ingress := c.ingress()
 	for _, g := range c.groups {
-		if ingress == nil || g.hasIngress || !selects("nodes", g.name) {
+		isMain := selects("nodes", g.name) || slices.Contains(zonalGroups, g.name)
+		if ingress == nil || g.hasIngress || !isMain {
 			continue
 		}
 

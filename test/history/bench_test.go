@@ -1,9 +1,9 @@
 package history
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -11,18 +11,57 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-var measuredSizes = flag.String("sizes", "", "run TestMeasureLargeClusters for these WORKERS:SURGE[+ingress|+service], separated by spaces; SURGE may be default")
+var measuredSizes = flag.String("sizes", "", "run TestMeasureLargeClusters for these clusters, separated by spaces; see SIZES in the Makefile")
 
-// A measurement is the cost of replacing all workers of a [bigCluster].
+// A measurement is the cost of replacing the nodes of a [bigCluster].
 type measurement struct {
-	took, estimate time.Duration
+	// took ends with [bigCluster.replacedAt], and succeeded when the tool says that it is done.
+	took, succeeded, estimate time.Duration
 	// read is the MB from Kubernetes for each worker.
-	read            float64
-	drains, outages int
+	read                    float64
+	extra, cordons, outages int
 }
 
 func (m measurement) String() string {
-	return fmt.Sprintf("%5.1f min, %5.1f MB a node, %3d drains at once, %d outages", m.took.Minutes(), m.read, m.drains, m.outages)
+	return fmt.Sprintf("%5.1f min, success after %5.1f, %5.1f MB a node, %3d extra workers, %3d cordoned at once, %d outages",
+		m.took.Minutes(), m.succeeded.Minutes(), m.read, m.extra, m.cordons, m.outages)
+}
+
+// parseShape reads one word of -sizes.
+func parseShape(word string) (size shape, err error) {
+	options := strings.Split(word, "+")
+	workers, surge, _ := strings.Cut(options[0], ":")
+	if surge != "default" {
+		if size.surge, err = strconv.Atoi(surge); err != nil {
+			return shape{}, fmt.Errorf("read the surge: %w", err)
+		}
+	}
+
+	if workers == "company" {
+		size = size.withSizes(companySizes)
+	} else if size.workers, err = strconv.Atoi(workers); err != nil {
+		return shape{}, fmt.Errorf("read the number of workers: %w", err)
+	}
+
+	for _, option := range options[1:] {
+		switch option {
+		case "zonal":
+			sizes := map[string]int{}
+			for worker := range size.workers {
+				sizes[zonalGroups[worker%len(zonalGroups)]]++
+			}
+			size = size.withSizes(sizes)
+		case "across-zones":
+			size.groups = []string{"spot"}
+		case "ingress", "service":
+			size.balancer = option
+		case "upgrade", "control-plane":
+			size.replaces = option
+		default:
+			return shape{}, fmt.Errorf("there is no option %q", option)
+		}
+	}
+	return size, nil
 }
 
 // TestMeasureLargeClusters is make bench ONLY=large. It is no benchmark, because synctest needs a [testing.T].
@@ -31,61 +70,68 @@ func TestMeasureLargeClusters(t *testing.T) {
 		t.Skip("make bench ONLY=large sets -sizes")
 	}
 
-	isRelabeled := map[int]bool{}
 	for word := range strings.FieldsSeq(*measuredSizes) {
-		numbers, balancer, _ := strings.Cut(word, "+")
-		size := shape{balancer: balancer}
-		if _, err := fmt.Sscanf(strings.Replace(numbers, ":default", ":0", 1), "%d:%d", &size.workers, &size.surge); err != nil {
-			t.Fatalf("%q is not WORKERS:SURGE: %v", word, err)
+		name, isRelabeling := strings.CutSuffix(word, "+relabel")
+		size, err := parseShape(name)
+		if err != nil {
+			t.Fatalf("%s: %v", word, err)
 		}
 
-		_, surge, _ := strings.Cut(numbers, ":")
-		fmt.Printf("%d workers, maxSurge %s, load balancer: %s\n", size.workers, surge, cmp.Or(balancer, "none"))
-		quorate := measureRollout(t, size, (*bigCluster).rollWithQuorate)
-		fmt.Printf("  Quorate %s; the plan estimated %.1f min\n", quorate, quorate.estimate.Minutes())
-		kops := measureRollout(t, size, (*bigCluster).rollLikeKops)
+		fmt.Println(word)
+		if isRelabeling {
+			withBigCluster(t, size, measureRelabeling)
+			continue
+		}
+
+		quorate := measureRollout(t, name, size, (*bigCluster).rollWithQuorate)
+		fmt.Printf("  Quorate %s\n", quorate)
+		kops := measureRollout(t, name+"-kops", size, (*bigCluster).rollLikeKops)
 		fmt.Printf("  kops    %s\n", kops)
 
-		fmt.Printf("  ratios: time %.2f, bytes %.2f, estimate %.2f\n",
-			quorate.took.Seconds()/kops.took.Seconds(),
-			quorate.read/kops.read,
+		fmt.Printf("  %.2f times as fast; the plan estimated %.1f min, which is %.2f of the time\n",
+			kops.took.Seconds()/quorate.took.Seconds(),
+			quorate.estimate.Minutes(),
 			quorate.estimate.Seconds()/quorate.took.Seconds(),
 		)
-
-		// The surge has no bearing on a change in place.
-		if !isRelabeled[size.workers] {
-			isRelabeled[size.workers] = true
-			withBigCluster(t, size, measureRelabeling)
-		}
 	}
 }
 
-func measureRollout(t *testing.T, size shape, roll func(*bigCluster)) (result measurement) {
+func measureRollout(t *testing.T, name string, size shape, roll func(*bigCluster)) (result measurement) {
 	t.Helper()
 	withBigCluster(t, size, func(t *testing.T, b *bigCluster) {
 		roll(b)
+		succeeded, sent := time.Since(b.began), b.sent.Load()
+		b.runUntil(time.Hour, func() bool { return !b.replacedAt.IsZero() })
 
 		b.act(func() {
 			result = measurement{
-				took:     time.Since(b.began),
-				estimate: b.estimate,
-				read:     float64(b.sent.Load()) / 1000 / float64(size.workers),
-				drains:   b.mostDrains,
-				outages:  b.countOutages(),
+				took:      b.replacedAt.Sub(b.began),
+				succeeded: succeeded,
+				estimate:  b.estimate,
+				read:      float64(sent) / 1000 / float64(size.workers),
+				extra:     b.mostWorkers - size.workers,
+				cordons:   b.mostDrains,
+				outages:   b.countOutages(),
 			}
-			if b.service.leader != nil {
-				saveTrace(t, fmt.Sprintf("workers-%d-surge-%d", size.workers, size.surge), nil, outcome{trace: strings.Join(b.trace, "\n")})
-			}
+			saveTrace(t, name, nil, outcome{trace: strings.Join(b.trace, "\n")})
 		})
 	})
 	return result
 }
 
-// rollWithQuorate commits another instance type, and waits until the nodes are done.
+// rollWithQuorate commits the change that the shape names, and waits for its success.
 func (b *bigCluster) rollWithQuorate() {
 	b.startQuorate()
-	b.commitType(goodTypes[1])
-	b.runUntil(time.Duration(3+b.shape.workers/max(1, b.shape.surge))*10*time.Minute, b.areNodesDone)
+
+	switch b.shape.replaces {
+	case "upgrade":
+		b.commitEdit(func(s *spec) { s.Cluster.Version = versions[1] })
+	case "control-plane":
+		b.commitEdit(func(s *spec) { s.edit("cp", func(g *groupSpec) { g.Node.Type = goodTypes[1] }) })
+	default:
+		b.commitType(goodTypes[1])
+	}
+	b.runUntil(time.Duration(6+b.shape.workers/max(1, b.shape.surge))*10*time.Minute, b.isRolled)
 }
 
 func measureRelabeling(_ *testing.T, b *bigCluster) {

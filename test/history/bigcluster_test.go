@@ -3,7 +3,9 @@ package history
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,7 +19,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/fleet/schedule"
@@ -48,13 +49,50 @@ var objectSizes = map[string]int{"Pod": 7, "Node": 10, "Deployment": 6, "DaemonS
 
 // A shape describes a [bigCluster].
 type shape struct {
-	// workers are shared equally by the groups, which are some of nodes, web and db. The default is nodes alone.
+	// workers are shared equally by the groups, unless sizes is set. The default is nodes alone.
 	workers int
 	groups  []string
+	sizes   map[string]int
 	// surge is zero for the default of each tool.
 	surge int
 	// balancer is "ingress" for an attached target group, "service" for the load balancer of a Service, or empty.
 	balancer string
+	// replaces is "upgrade" for all nodes, "control-plane" for those alone, or empty for the workers.
+	replaces string
+}
+
+// companySizes are the groups of a company: general workers, web servers with another limit of pods, and databases behind a taint, each
+// in three zones; Spot workers across the zones; and two groups that are empty.
+var companySizes = map[string]int{
+	"nodes": 8, "nodes-b": 7, "nodes-c": 9, "web-a": 4, "web-b": 4, "web-c": 3, "data-a": 1, "data-b": 1, "data-c": 1, "spot": 6, "batch": 0, "gpu": 0,
+}
+
+// withSizes returns the shape with groups of these sizes.
+func (s shape) withSizes(sizes map[string]int) shape {
+	s.workers, s.groups, s.sizes = 0, slices.Sorted(maps.Keys(sizes)), sizes
+	for _, size := range sizes {
+		s.workers += size
+	}
+	return s
+}
+
+func (s shape) sizeOf(group string) int {
+	if s.sizes != nil {
+		return s.sizes[group]
+	}
+	return s.workers / len(s.groups)
+}
+
+func (s shape) newGroupSpec(name string) groupSpec {
+	g := newGroupSpec(min(1, s.sizeOf(name)), 2000)
+	g.OneZone = name != "spot"
+	if strings.HasPrefix(name, "web-") {
+		g.Node.MaxPods = 60
+	}
+	if isDedicated(name) {
+		g.Labels.Team = "data"
+	}
+	return g
 }
 
 // A bigCluster has 30 pods on each worker, and a service that runs at its default intervals. The rules of histories are too slow for
@@ -63,7 +101,7 @@ type bigCluster struct {
 	*cluster
 	shape        shape
 	applications []*appsv1.Deployment
-	// old has the workers that it began with.
+	// old has the nodes that it began with, and that its shape replaces.
 	old []*instance
 	// onTick is called with the world's lock. It may be nil.
 	onTick func()
@@ -75,8 +113,11 @@ type bigCluster struct {
 	// estimate is how long the first plan expected the rollout to take.
 	estimate time.Duration
 
-	// mostDrains is the largest number of nodes that were cordoned at once.
-	mostDrains int
+	// replacedAt is when the last old node was gone, and all pods and the control plane were ready again.
+	replacedAt time.Time
+
+	// mostDrains is the largest number of nodes that were cordoned at once, and mostWorkers that of the workers that ran.
+	mostDrains, mostWorkers int
 	// drained has the names of the nodes that have been cordoned.
 	drained map[string]bool
 	// fewestReady has the lowest number of ready pods that each application has had, by its name.
@@ -96,7 +137,7 @@ func withBigCluster(t *testing.T, size shape, test func(*testing.T, *bigCluster)
 	s := newSpec()
 	delete(s.Groups, "nodes")
 	for _, name := range size.groups {
-		s.Groups[name] = newGroupSpec(1, 2000)
+		s.Groups[name] = size.newGroupSpec(name)
 	}
 	kops, region := builtRegions.getSpec(t, []string{prodName}, s)
 	s.Surge, s.SlowStart = max(1, size.surge), size.surge == 0
@@ -144,7 +185,7 @@ func (b *bigCluster) launchWorkers() {
 	for _, name := range b.shape.groups {
 		b.mustCall(b.aws.AutoScaling.SetDesiredCapacity(b.t.Context(), &autoscaling.SetDesiredCapacityInput{
 			AutoScalingGroupName: &b.group(name).Name,
-			DesiredCapacity:      new(int32(b.shape.workers / len(b.shape.groups))),
+			DesiredCapacity:      new(int32(b.shape.sizeOf(name))),
 		}))
 	}
 	b.stepFor(6 * time.Minute)
@@ -156,6 +197,13 @@ func (b *bigCluster) launchWorkers() {
 	}
 	if len(b.old) != b.shape.workers {
 		b.t.Fatalf("%d of %d workers have joined", len(b.old), b.shape.workers)
+	}
+
+	switch b.shape.replaces {
+	case "upgrade":
+		b.old = slices.Clone(b.instances)
+	case "control-plane":
+		b.old = slices.DeleteFunc(slices.Clone(b.instances), func(i *instance) bool { return !i.isControlPlane() })
 	}
 }
 
@@ -180,6 +228,15 @@ func (b *bigCluster) deployApplications() {
 				b.kube.ApplyBudget(kubesim.NewBudget(application.Namespace, application.Name, max(1, class.replicas/4)))
 			}
 		}
+	}
+
+	if slices.ContainsFunc(b.shape.groups, isDedicated) {
+		database := kubesim.NewDeployment("data", "database", len(zones))
+		database.Spec.Template.Spec.NodeSelector = map[string]string{teamKey: "data"}
+		database.Spec.Template.Spec.Tolerations = []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpExists}}
+		b.applications = append(b.applications, database)
+		b.fewestReady[database.Name] = len(zones)
+		b.kube.ApplyDeployment(database)
 	}
 	b.stepFor(time.Minute)
 }
@@ -221,9 +278,10 @@ func (b *bigCluster) callAWS(request *http.Request) (*http.Response, error) {
 
 // api returns the cluster's API. It is always up, so that a request does not need the world's lock.
 func (b *bigCluster) api() http.Handler {
+	b.kube.isAlwaysUp = true
 	for _, i := range b.instances {
 		if i.isControlPlane() {
-			b.kube.startNode(i, nil)
+			b.kube.addNode(i)
 		}
 	}
 	return b.kube.Handler()
@@ -264,8 +322,12 @@ func (b *bigCluster) resetCounts() {
 
 // commitType gives all workers another instance type.
 func (b *bigCluster) commitType(instanceType string) {
+	b.commitEdit(func(s *spec) { s.edit("workers", func(g *groupSpec) { g.Node.Type = instanceType }) })
+}
+
+func (b *bigCluster) commitEdit(edit func(*spec)) {
 	b.act(func() {
-		b.operator.commit(func(s *spec) { s.edit("workers", func(g *groupSpec) { g.Node.Type = instanceType }) })
+		b.operator.commit(edit)
 		b.repository.push()
 	})
 }
@@ -282,11 +344,6 @@ func (b *bigCluster) countReplaced() (count int) {
 
 func (b *bigCluster) isRolled() bool {
 	return b.countReplaced() == len(b.old) && b.status.Sync == status.Synced
-}
-
-// areNodesDone is also true while the success only waits for the watch, which kops has no counterpart of.
-func (b *bigCluster) areNodesDone() bool {
-	return b.countReplaced() == len(b.old) && (b.status.Sync == status.Synced || b.shows(condition.Watching))
 }
 
 // runUntil moves the world until isDone, which is called with its lock. It fails the test after the limit.
@@ -322,14 +379,33 @@ func (b *bigCluster) sample() {
 	for _, node := range b.kube.Nodes() {
 		if node.Spec.Unschedulable && b.instance(node.Name).stays() {
 			drains++
+			if !b.drained[node.Name] {
+				b.logf("%s is cordoned", b.instance(node.Name).name)
+			}
 			b.drained[node.Name] = true
 		}
 	}
 	b.mostDrains = max(b.mostDrains, drains)
 
+	workers, servers := 0, 0
+	for _, i := range b.instances {
+		switch {
+		case i.stays() && !i.isControlPlane():
+			workers++
+		case i.stays() && i.isReady():
+			servers++
+		}
+	}
+	b.mostWorkers = max(b.mostWorkers, workers)
+
+	isWhole := servers == len(zones)
 	for _, application := range b.applications {
 		ready := b.kube.CountReady(application.Namespace, application.Name)
 		b.fewestReady[application.Name] = min(b.fewestReady[application.Name], ready)
+		isWhole = isWhole && ready >= int(*application.Spec.Replicas)
+	}
+	if isWhole && b.replacedAt.IsZero() && b.countReplaced() == len(b.old) {
+		b.replacedAt = time.Now()
 	}
 }
 

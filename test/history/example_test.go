@@ -151,8 +151,14 @@ func (s spec) editGroup(d document) document {
 		d.Spec["rollingUpdate"] = fields{"drainAndTerminate": !g.Held}
 	}
 	d.Spec["capacityRebalance"] = g.Rebalance
-	if g.OneZone {
+	if _, zone, isZonal := strings.Cut(name, "-"); isZonal {
+		at := slices.Index(zones, zone)
+		d.Spec["subnets"] = d.Spec["subnets"].([]any)[at : at+1]
+	} else if g.OneZone {
 		d.Spec["subnets"] = d.Spec["subnets"].([]any)[:1]
+	}
+	if isDedicated(name) {
+		d.Spec["taints"] = []string{dedicatedTaint}
 	}
 	if isPool(name) {
 		d.Spec["manager"] = "Karpenter"

@@ -41,14 +41,19 @@ func newCachedKops(t *testing.T) *cachedKops {
 	t.Helper()
 	s := newSpec()
 	s.Denies = true
-	for _, name := range []string{"nodes", "spot", "batch", "db", "web"} {
+	for _, name := range []string{"nodes", "nodes-b", "nodes-c", "spot", "batch", "db", "web"} {
 		s.Groups[name] = exampleGroup(name)
 	}
 
 	k := &cachedKops{bases: map[string]rendering.Result{}}
-	for _, name := range []string{prodName, peerName, stagingName} {
+	for _, name := range []string{peerName, stagingName} {
 		k.bases[name] = renderSketch(t, sketchtest.New(t), s.manifest(name))
 	}
+
+	for name := range companySizes {
+		s.Groups[name] = exampleGroup(name)
+	}
+	k.bases[prodName] = renderSketch(t, sketchtest.New(t), s.manifest(prodName))
 	return k
 }
 

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"net/http"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	elbv2 "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
+	elbv2types "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 	"golang.org/x/time/rate"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -32,6 +35,10 @@ const (
 	kopsAfterFailure   = 30 * time.Second
 	kopsEvictionRetry  = 5 * time.Second
 	kopsDeletionPoll   = time.Second
+	// These are ControlPlaneInterval in cmd/kops/rolling-update_cluster.go, and the sleep of deregisterInstanceFromTargetGroup in
+	// upup/pkg/fi/cloudup/awsup/aws_cloud.go.
+	kopsControlPlaneInterval = 15 * time.Second
+	kopsDeregistrationPoll   = 5 * time.Second
 )
 
 // A kopsModel has the steps, the pauses and the requests to Kubernetes of kops rolling-update with a surge. The real one cannot run
@@ -41,7 +48,7 @@ type kopsModel struct {
 	client clientgo.Interface
 }
 
-// rollLikeKops replaces all workers.
+// rollLikeKops replaces the old nodes, one group after another, and the control plane first.
 func (b *bigCluster) rollLikeKops() {
 	limiter := rate.NewLimiter(rate.Inf, 0)
 	if *limitsKops {
@@ -60,6 +67,9 @@ func (b *bigCluster) rollLikeKops() {
 	go func() {
 		defer isDone.Store(true)
 		time.Sleep(137 * time.Microsecond) // its timers must not fire together with the world's
+		for _, zone := range zones {
+			model.rollControlPlane(b.t.Context(), "cp-"+zone)
+		}
 		for _, name := range b.shape.groups {
 			model.rollGroup(b.t.Context(), name)
 		}
@@ -67,14 +77,64 @@ func (b *bigCluster) rollLikeKops() {
 	b.runUntil(24*time.Hour, isDone.Load)
 }
 
+// rollControlPlane is rollingUpdateInstanceGroup of pkg/instancegroups for a group that may not surge. kops takes no snapshot, and asks
+// neither etcd nor the load balancer about the new node.
+func (m kopsModel) rollControlPlane(ctx context.Context, name string) {
+	i := find(m.old, func(i *instance) bool { return i.group.name == name })
+	if i == nil {
+		return
+	}
+
+	m.validate(ctx, i.group, 1)
+	m.taint(ctx, i)
+	m.replace(ctx, i)
+	time.Sleep(kopsControlPlaneInterval)
+	m.validate(ctx, i.group, kopsValidateCount)
+}
+
+// deregister takes a node out of the target groups of its group, and waits until its connections have drained.
+func (m kopsModel) deregister(ctx context.Context, i *instance) {
+	time.Sleep(2*awsReadTime + awsWriteTime)
+	m.act(func() {
+		found, err := m.aws.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{
+			AutoScalingGroupNames: []string{i.group.Name},
+		})
+		m.must(err)
+
+		for _, arn := range found.AutoScalingGroups[0].TargetGroupARNs {
+			m.mustCall(m.aws.ELB.DeregisterTargets(ctx, &elbv2.DeregisterTargetsInput{
+				TargetGroupArn: &arn,
+				Targets:        []elbv2types.TargetDescription{{Id: &i.ID}},
+			}))
+		}
+	})
+
+	for isDraining := true; isDraining; {
+		time.Sleep(kopsDeregistrationPoll)
+		m.act(func() { isDraining = m.region.Draining(i.ID) })
+	}
+}
+
+// taint keeps the taints that the node has.
+func (m kopsModel) taint(ctx context.Context, i *instance) {
+	node, err := m.client.CoreV1().Nodes().Get(ctx, i.ID, metav1.GetOptions{})
+	m.must(err)
+
+	taints, err := json.Marshal(append(node.Spec.Taints, corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Effect: corev1.TaintEffectPreferNoSchedule}))
+	m.must(err)
+	m.patch(ctx, i, `{"spec": {"taints": `+string(taints)+`}}`)
+}
+
 func (m kopsModel) rollGroup(ctx context.Context, name string) {
 	old := slices.DeleteFunc(slices.Clone(m.old), func(i *instance) bool { return i.group.name != name })
+	if len(old) == 0 {
+		return
+	}
+
 	g := old[0].group
 	m.validate(ctx, g, 1)
-
-	const taint = `{"spec": {"taints": [{"key": "kops.k8s.io/scheduled-for-update", "effect": "PreferNoSchedule"}]}}`
 	for _, i := range old {
-		m.patch(ctx, i, taint)
+		m.taint(ctx, i)
 	}
 
 	// The first new node is validated alone.
@@ -94,6 +154,7 @@ func (m kopsModel) rollGroup(ctx context.Context, name string) {
 		busy++
 		go func() {
 			m.replace(ctx, i)
+			time.Sleep(kopsNodeInterval)
 			ended <- struct{}{}
 		}()
 		if busy < surge {
@@ -171,12 +232,16 @@ func (m kopsModel) detach(ctx context.Context, i *instance) {
 
 func (m kopsModel) replace(ctx context.Context, i *instance) {
 	m.patch(ctx, i, `{"spec": {"unschedulable": true}}`)
+	if i.isControlPlane() {
+		m.deregister(ctx, i)
+	}
+
 	pods, err := m.client.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + i.ID})
 	m.must(err)
 
 	var evictions sync.WaitGroup
 	for _, pod := range pods.Items {
-		if pod.OwnerReferences[0].Kind != "DaemonSet" {
+		if pod.OwnerReferences[0].Kind == "ReplicaSet" {
 			evictions.Go(func() { m.evict(ctx, pod) })
 		}
 	}
@@ -194,7 +259,6 @@ func (m kopsModel) replace(ctx context.Context, i *instance) {
 			ShouldDecrementDesiredCapacity: new(false),
 		}))
 	})
-	time.Sleep(kopsNodeInterval)
 }
 
 func (m kopsModel) evict(ctx context.Context, pod corev1.Pod) {

@@ -43,6 +43,8 @@ type kubernetes struct {
 	hasApplication bool
 	// hasVolumes means that its pods have volumes; see [cluster.runVolumes].
 	hasVolumes bool
+	// isAlwaysUp means that the API answers whatever etcd does.
+	isAlwaysUp bool
 }
 
 func newKubernetes(c *cluster) *kubernetes {
@@ -130,10 +132,12 @@ func (k *kubernetes) recordEviction(pod corev1.Pod) {
 }
 
 // addNode registers an instance whose boot files [cluster.runNodeup] has accepted.
-func (k *kubernetes) addNode(i *instance) { k.startNode(i, k.cluster.isAPIUp) }
+func (k *kubernetes) addNode(i *instance) {
+	isAPIUp := k.cluster.isAPIUp
+	if k.isAlwaysUp {
+		isAPIUp = nil
+	}
 
-// startNode is addNode with the probe of the API server, which may be nil.
-func (k *kubernetes) startNode(i *instance, isAPIUp func() bool) {
 	role := kubesim.RoleNode
 	if i.isControlPlane() {
 		role = kubesim.RoleControlPlane
@@ -142,6 +146,9 @@ func (k *kubernetes) startNode(i *instance, isAPIUp func() bool) {
 	config := kubesim.NewNodeConfig(role, i.version)
 	maps.Copy(config.Kubelet.Labels, i.kubeletLabels)
 	config.Kubelet.Labels[foreignKey] = foreignValue
+	if isDedicated(i.group.name) {
+		config.Kubelet.Taints = []string{dedicatedTaint}
+	}
 	if isPool(i.group.name) {
 		config.Kubelet.Labels[capacityLabel] = "spot"
 	}

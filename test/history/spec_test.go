@@ -211,6 +211,14 @@ func selects(target, group string) bool {
 
 func isControlPlane(group string) bool { return strings.HasPrefix(group, "cp-") }
 
+// zonalGroups are the workers that kops create cluster makes. A group whose name ends with a zone is in that one, and nodes is in a.
+var zonalGroups = []string{"nodes", "nodes-b", "nodes-c"}
+
+// dedicatedTaint is on the nodes of the groups for which isDedicated is true.
+const dedicatedTaint = "dedicated=data:NoSchedule"
+
+func isDedicated(group string) bool { return strings.HasPrefix(group, "data-") || group == "gpu" }
+
 // zoneOf returns the zone of a control-plane group.
 func zoneOf(group string) string { return strings.TrimPrefix(group, "cp-") }
 
