@@ -78,6 +78,8 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 	report.NotReady = plan.listPendingInstances(ctx, report)
 	report = e.finishRollout(ctx, report)
 
+	report.Repairs = append(report.Repairs, e.giveBackIdle(ctx)...)
+
 	// A step that failed may have left its node cordoned.
 	if err := plan.releaseNodes(ctx, report); err != nil {
 		report.Repairs = append(report.Repairs, failedRelease(err))

@@ -157,7 +157,7 @@ func (e *executor) runRemediation(ctx context.Context, group input.Group, remedi
 		if condition.WaitReason(err).Is(condition.InstanceReplaced) {
 			err = nil // the repair itself reports the replacement
 		}
-	case action.VerbWait, action.VerbRestore:
+	case action.VerbWait, action.VerbRestore, action.VerbGiveBack:
 		// These are only reported.
 	}
 	return Repair{Remediation: remediation, Version: group.Version, Acted: out.Acted}.withError(err)

@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
-	"github.com/quorate/quorate/internal/lists"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -145,8 +144,12 @@ func (e *executor) admitWorkers(ctx context.Context, remove action.RemoveWorkers
 		return nil, condition.Condition{}, err
 	}
 
+	if remove.Reason == action.ForIdleSurge {
+		return admitted, refusal, nil
+	}
+
 	admitted = slices.DeleteFunc(admitted, func(id string) bool {
-		wait := ask(e.recorder, func(s *rollout.State) condition.Condition { return s.Evictions.ClaimBudget(id) })
+		wait := ask(e.recorder, func(s *rollout.State) condition.Condition { return s.ClaimBudget(id) })
 		if wait.IsSet() {
 			e.remover.ReleaseWaitingDrains()
 			refusal = wait
@@ -212,9 +215,11 @@ func (e *executor) describeWorkers(remove action.RemoveWorkers, batch rollout.Wo
 	early := pace.SelectEarly(batch.Group, unreplaced)
 	for _, w := range workers {
 		w.IsEarly = slices.Contains(early, w.ID)
-		w.InRollout = remove.Reason == action.ForRollout
 		w.Surplus = remove.Reason == action.ForScaleDown
-		w.Unreplaced = w.Surplus || slices.Contains(unreplaced, w.ID)
+		w.Unreplaced = w.Surplus || remove.Reason == action.ForIdleSurge || slices.Contains(unreplaced, w.ID)
+		if slices.Contains(batch.Held, w.ID) {
+			w.Held = batch.Wait
+		}
 		w.MayPostpone = slices.Contains(batch.MayPostpone, w.ID)
 
 		e.recorder.use(func(s *rollout.State) {
@@ -276,17 +281,12 @@ func (e *executor) advanceWorkers(ctx context.Context, workers []*node.Worker) e
 // drainWorkers makes a step of some drains. The ledger of evictions says which pods stay, and records those that have gone.
 func (e *executor) drainWorkers(ctx context.Context, workers []*node.Worker) error {
 	e.recorder.use(func(s *rollout.State) {
-		first, others := lists.Partition(workers, func(w *node.Worker) bool { return s.Evictions.BeginsTrial(w.ID) })
-		for _, w := range slices.Concat(first, others) {
-			if w.InRollout {
-				w.Refused = s.Evictions.ClaimTrial(w.ID)
-			}
-			if w.ProtectsPods() && !w.Refused.IsSet() {
+		for _, w := range workers {
+			if w.ProtectsPods() {
 				w.Keep = s.Evictions.ClaimPods(w.ID)
 			}
 		}
 	})
-	workers = slices.DeleteFunc(workers, func(w *node.Worker) bool { return w.Refused.IsSet() })
 
 	err := e.remover.ExecuteAll(ctx, node.Drain, workers)
 

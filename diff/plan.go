@@ -42,8 +42,10 @@ type Plan struct {
 	laterRisks []Risk
 	// NeedlessPins lists the groups that Terraform or a user has pinned to a version, although $Latest has the same, desired content.
 	NeedlessPins []topology.Ref
-	// ParallelGroups is how many worker groups may roll at once. Zero means one.
+	// ParallelGroups is how many worker groups may roll at once. Zero means one, or all for which [Plan.SharesPace] is true.
 	ParallelGroups int
+	// SlowStarts has the worker groups whose manifests set no pace.
+	SlowStarts map[topology.Ref]bool
 
 	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate: false.
 	// They are not in [Change.Old]. A group without such instances has no entry.
@@ -220,4 +222,9 @@ func (p *Plan) RefuseForeignRules(have topology.Topology) {
 			p.Changes[i] = Change{Ref: change.Ref, Effect: Forbid, Reason: reason}
 		}
 	}
+}
+
+// SharesPace reports whether a change replaces workers together with the other groups whose manifests set no pace.
+func (p Plan) SharesPace(change Change) bool {
+	return p.ParallelGroups == 0 && p.SlowStarts[change.Ref] && change.Effect == Roll && len(change.Surplus()) == 0
 }

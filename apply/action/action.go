@@ -201,6 +201,7 @@ const (
 	ForRollback  RemovalReason = "rollback"
 	ForScaleDown RemovalReason = "scale-down" // also for the deletion of a group
 	ForRepair    RemovalReason = "repair"
+	ForIdleSurge RemovalReason = "idle surge" // while a rollout stands still
 )
 
 // What Quorate changes in a worker group only for as long as it removes instances.

@@ -31,6 +31,8 @@ const (
 	VerbAbandonRollback Verb = "abandon rollback"
 	// VerbRollBackInstances replaces the workers that do not run the version to which their group has rolled back.
 	VerbRollBackInstances Verb = "roll back instances"
+	// VerbGiveBack ends the idle workers of a surge.
+	VerbGiveBack Verb = "give back"
 	// VerbRestore rewrites the state store files that a group's instances boot from, to match the launch template version that it
 	// launches.
 	VerbRestore Verb = "restore"
@@ -44,7 +46,7 @@ type Remediation struct {
 	Group topology.Ref
 	// Volume and Instance are the AWS IDs of what is acted upon.
 	Volume, Instance string
-	// Workers has the IDs of the instances of [VerbRollBackInstances].
+	// Workers has the IDs of the instances of [VerbRollBackInstances] and [VerbGiveBack].
 	Workers []string
 
 	// Inconclusive is set if it is unknown whether the instance is broken.

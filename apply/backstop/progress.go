@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/revision"
@@ -330,6 +331,14 @@ func (p *Progress) observeDrains(in Input) (moved bool) {
 		}
 	}
 
+	awaitsTurn := map[string]bool{}
+	for _, instance := range in.Instances {
+		isDeregistering := func(balancer actual.Balancer) bool {
+			return !balancer.IsOfService() && balancer.Targets[instance.ID].IsDraining()
+		}
+		awaitsTurn[instance.ID] = in.Rolling[instance.Owner()].SlowStart && !slices.ContainsFunc(in.Balancers, isDeregistering)
+	}
+
 	previous := p.Drains
 	p.Drains = nil
 	for id, node := range in.Kubernetes.Nodes.ByInstance {
@@ -344,6 +353,11 @@ func (p *Progress) observeDrains(in Input) (moved bool) {
 		if pods[node.Name] < drain.Pods {
 			drain = Drain{Pods: pods[node.Name], After: in.At.Sub(node.Draining)}
 			moved = true
+		}
+
+		// A node that has left its load balancers ahead of its turn does not stand still. Its time begins with its first eviction.
+		if node.PodsToEvict == nil && awaitsTurn[id] {
+			drain.After = in.At.Sub(node.Draining)
 		}
 		setEntry(&p.Drains, id, drain)
 	}

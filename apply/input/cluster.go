@@ -146,7 +146,7 @@ type Target struct {
 	Steps []order.Step
 	// Rolling has the rolling update settings of each group.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// SurgeRoom has, for each group with a slow start, how many more instances the quotas and the subnets can spare for it.
+	// SurgeRoom has, for each group that sets no pace, how many more instances the quotas and the subnets can spare, if no other takes any.
 	SurgeRoom map[topology.Ref]int
 	// Emptying is the confirmation for the load balancers that the plan takes targets from for good. It is zero if there are none.
 	// LosingBalancers has their names, each with the zones that it lacks, or with none if it loses all its groups.

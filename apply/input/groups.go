@@ -74,6 +74,8 @@ type Validation struct {
 	// old workers that are down. HasFailingTemplate is set if the latter point to their launch template.
 	Superseded, Failed []string
 	HasFailingTemplate bool
+	// SharedHalt is a halted group whose edit this one has got too, and has not proved.
+	SharedHalt topology.Ref
 }
 
 // ReadyLimit returns how long an instance may take to become ready.

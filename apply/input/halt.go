@@ -40,6 +40,11 @@ func (in Cluster) Halt() condition.Condition {
 	return condition.Condition{}
 }
 
+// followsHalt reports whether a group has been rolled back for the halt of another.
+func (in Cluster) followsHalt(group topology.Ref) bool {
+	return in.IsRolledBack(group) && !in.MarksOf(group).IsHalted && !in.IsRevert(group) && in.Halt().IsSet()
+}
+
 // RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
 func RetryHalt(scope confirm.Scope, group topology.Ref, halt groupstatus.Halt) confirm.Request {
 	return scope.Request(

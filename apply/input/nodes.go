@@ -1,6 +1,8 @@
 package input
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
@@ -38,7 +40,12 @@ func (in Cluster) PredatesRestore(instance topology.Instance) bool {
 
 // IsHarmful reports whether the instance is a new node of a group that has halted because a workload fails on those.
 func (in Cluster) IsHarmful(instance topology.Instance) bool {
-	return instance.InService() && in.MarksOf(instance.Group).Halt.KeepsNodes && in.IsFromAttempt(instance)
+	if !instance.InService() || !in.IsFromAttempt(instance) {
+		return false
+	}
+
+	keepsNodes := func(group topology.Ref) bool { return in.MarksOf(group).Halt.KeepsNodes }
+	return keepsNodes(instance.Group) || (in.followsHalt(instance.Group) && slices.ContainsFunc(in.ListHalted(), keepsNodes))
 }
 
 // ListNodesToAvoid returns the IDs of the instances on which a pod may never run. They would otherwise attract the pods of every node

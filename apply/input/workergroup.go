@@ -19,6 +19,8 @@ type WorkerGroup struct {
 	ControlPlaneHealthy bool
 	// KeepsOldInstances reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
 	KeepsOldInstances bool
+	// FollowsHalt is set while it launches its old template again for the halt of another group.
+	FollowsHalt bool
 	// KeptInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.isKeptInRollback].
 	KeptInRollback []string
 	// LeftFromSurge has the IDs of the instances that the group has too many of, if none of the others goes.
@@ -69,6 +71,7 @@ func (in Cluster) WorkerGroups() (groups []WorkerGroup) {
 			Needed:              max(in.MinSize(want), details.Desired),
 			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,
 			KeepsOldInstances:   in.Rolling[ref].Held,
+			FollowsHalt:         in.followsHalt(ref),
 			KeptInRollback:      in.listKeptInRollback(ref),
 			LeftFromSurge:       in.listLeftFromSurge(ref),
 		})

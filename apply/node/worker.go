@@ -38,8 +38,8 @@ type Worker struct {
 	// IsDeregistered is set if a load balancer of its group does not have it.
 	IsDeregistered bool
 
-	// InRollout is set if it makes way for a node of another template.
-	InRollout bool
+	// Held is why it only leaves its load balancers for now, and keeps its pods.
+	Held condition.Condition
 	// Unreplaced is set if the group launches no successor for it. Surplus is also set if that is because the group shrinks.
 	Unreplaced, Surplus bool
 	// IsEarly is set if its termination now would make Auto Scaling rebalance the zones.
@@ -100,6 +100,8 @@ func (w Worker) Next() Decision {
 		return Decision{Wait: condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", w.Owner())}
 	case w.Terminated:
 		return Decision{Wait: condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)}
+	case w.Released && w.Held.IsSet():
+		return Decision{Wait: w.Held}
 	case w.Released:
 		why := cmp.Or(w.Progress.Describe(), "it is schedulable again")
 		return Decision{Wait: condition.First(w.Stall, condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", why))}
@@ -163,6 +165,9 @@ func (w Worker) nextToDrain() Decision {
 	}
 
 	if progress.Balancer == "" && !w.Drained {
+		if w.Held.IsSet() {
+			return Decision{Wait: w.Held}
+		}
 		if w.UnknownPods.IsSet() && w.ProtectsPods() {
 			return Decision{Wait: w.UnknownPods}
 		}

@@ -146,11 +146,14 @@ func (r *Remover) detachWorker(ctx context.Context, w *Worker) error {
 	return nil
 }
 
-// releaseWorker returns a worker to service, and marks it for a later attempt.
+// releaseWorker returns a worker to service. If its drain was tried, it marks it for a later attempt.
 func (r *Remover) releaseWorker(ctx context.Context, w *Worker) error {
 	w.Released = true
 	if err := r.registerWorker(ctx, w.Instance); err != nil {
 		return err
+	}
+	if w.Held.IsSet() {
+		return r.cfg.Kubernetes.Uncordon(ctx, w.Node)
 	}
 	return r.cfg.Kubernetes.PostponeDrain(ctx, w.Node)
 }

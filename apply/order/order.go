@@ -6,8 +6,8 @@
 //   - Auto Scaling groups come after the infrastructure that they need. Resources attached to a group come after the group, and
 //     before any instance is replaced.
 //   - Control-plane zones are rolled one at a time, so a reviewer sees on the pull request the order that the quorum check
-//     enforces at run time. Worker groups follow, one at a time unless the cluster allows more, together with the files from
-//     which Karpenter launches nodes.
+//     enforces at run time. Worker groups follow, with the files from which Karpenter launches nodes. Those that set no pace roll
+//     together, and the others one at a time, unless the cluster says how many.
 //   - A launch template gets its new version in the step of the group that follows it; see [Step.WrittenWith].
 //   - Urgent changes, such as more workers, wait only for what their group needs; see [Step.MayRunEarly].
 //   - Deletions come last, in reverse dependency order. Revoking a CIDR waits only for the security group rules being added.
@@ -125,7 +125,7 @@ func orderPhases(phase phases, plan diff.Plan, status Status) []Step {
 	steps = slices.Concat(
 		steps,
 		orderTrafficMoves(phase.trafficMoves, steps),
-		orderRollouts(rollouts, steps, status, max(1, plan.ParallelGroups)),
+		orderRollouts(rollouts, steps, status, plan),
 	)
 
 	steps = appendAfterAll(steps, phase.launchHooks, "old instances would never complete the lifecycle hook")

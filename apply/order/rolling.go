@@ -26,9 +26,8 @@ var rolePlurals = map[topology.Role]string{
 	topology.Bastion:   "bastions",
 }
 
-// orderRollouts orders the control-plane groups one at a time, followed by the other groups role by role. Up to parallel groups
-// of the same role are rolled at once.
-func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel int) []Step {
+// orderRollouts orders the control-plane groups one at a time, followed by the other groups role by role.
+func orderRollouts(rolls []diff.Change, earlier []Step, status Status, plan diff.Plan) []Step {
 	byRole := map[topology.Role][]diff.Change{}
 	for _, change := range rolls {
 		role := cmp.Or(roleOf(change), topology.Worker) // unknown roles and Karpenter's nodes count as workers
@@ -50,11 +49,16 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int {
 			return cmp.Or(
 				cmp.Compare(rankAmong(rolls, a, status), rankAmong(rolls, b, status)),
-				cmp.Compare(scaleDownRank(a), scaleDownRank(b)),
+				cmp.Compare(rankByPace(plan, a), rankByPace(plan, b)),
 			)
 		})
 
-		next := limitParallelism(afterAll(byRole[role], earlier, why), parallel)
+		next := afterAll(byRole[role], earlier, why)
+		if plan.ParallelGroups > 1 {
+			next = limitParallelism(next, plan.ParallelGroups)
+		} else {
+			next = takeTurns(next, plan)
+		}
 		if len(next) > 0 {
 			earlier = next
 			previousRole = rolePlurals[role]
@@ -80,21 +84,57 @@ func rankAmong(rolls []diff.Change, change diff.Change, status Status) int {
 	return rank
 }
 
-// scaleDownRank sorts a scale-down last. It waits for the nodes of the other groups, so those must not wait for it.
-func scaleDownRank(change diff.Change) int {
-	if len(change.Surplus()) > 0 {
+// rankByPace sorts the groups that share a pace first, so that no other comes between them when one is done. A scale-down comes last. It
+// waits for the nodes of the other groups, so those must not wait for it.
+func rankByPace(plan diff.Plan, change diff.Change) int {
+	switch {
+	case plan.SharesPace(change):
+		return 0
+	case len(change.Surplus()) == 0:
 		return 1
 	}
-	return 0
+	return 2
+}
+
+// takeTurns makes each step wait for the one before it. The groups that share a pace have one turn, in the place of their first.
+func takeTurns(steps []Step, plan diff.Plan) (ordered []Step) {
+	var turns [][]Step
+	shared := -1
+	for _, step := range steps {
+		switch {
+		case !plan.SharesPace(step.Change):
+			turns = append(turns, []Step{step})
+		case shared < 0:
+			shared = len(turns)
+			turns = append(turns, []Step{step})
+		default:
+			turns[shared] = append(turns[shared], step)
+		}
+	}
+
+	var previous []topology.Ref
+	for _, turn := range turns {
+		var refs []topology.Ref
+		for i, step := range turn {
+			if len(previous) > 0 {
+				step.After = previous
+				step.OrderReason = fmt.Sprintf("one group at a time: it comes after %s", previous[len(previous)-1])
+			}
+			if i > 0 {
+				step.OrderReason = fmt.Sprintf("it shares the pace with %s, once one new worker is validated", turn[0].Change.Ref)
+			}
+
+			refs = append(refs, step.Change.Ref)
+			ordered = append(ordered, step)
+		}
+		previous = topology.SortRefs(refs)
+	}
+	return ordered
 }
 
 // limitParallelism lets at most lanes steps run at once, by making step i wait for step i-lanes. It modifies steps in place.
 func limitParallelism(steps []Step, lanes int) []Step {
-	limit := "one group at a time"
-	if lanes > 1 {
-		limit = fmt.Sprintf("%d groups at a time (quorate.dev/parallel-groups)", lanes)
-	}
-
+	limit := fmt.Sprintf("%d groups at a time (quorate.dev/parallel-groups)", lanes)
 	for i := 1; i < len(steps); i++ {
 		step := &steps[i]
 		if i < lanes {

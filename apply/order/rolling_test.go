@@ -148,6 +148,31 @@ func TestParallelGroupsAreLimitedAndRolloutInProgressGoesFirst(t *testing.T) {
 	}
 }
 
+func TestGroupsWithoutAPaceHaveOneTurn(t *testing.T) {
+	for parallel, want := range map[int][]string{
+		0: {"b", "d", "a after b after d", "c after a"},
+		1: {"a", "b after a", "c after b", "d after c"},
+		3: {"a", "b", "c", "d after a"},
+	} {
+		plan := diff.Plan{ParallelGroups: parallel, SlowStarts: map[topology.Ref]bool{}}
+		for i, name := range []string{"a", "b", "c", "d"} {
+			plan.Changes = append(plan.Changes, change(diff.Roll, topology.AutoScalingGroup{Name: name, Role: topology.Worker}))
+			plan.SlowStarts[plan.Changes[i].Ref] = name == "b" || name == "d"
+		}
+
+		var got []string
+		for _, s := range Steps(plan, nil) {
+			got = append(got, s.Change.Ref.Name)
+			for _, ref := range s.After {
+				got[len(got)-1] += " after " + ref.Name
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with parallel-groups %d, the steps are %q, want %q", parallel, got, want)
+		}
+	}
+}
+
 func TestControlPlaneNodesInOneZoneAreRolledSequentially(t *testing.T) {
 	a, other, b := controlPlane("a"), controlPlane("a"), controlPlane("b")
 	other.Name = "master-a-2.ha"

@@ -27,9 +27,6 @@ type Instance struct {
 	Targets int
 	// HasFailingPod is true if a pod crashes on the node. It goes first, because that pod may use up a disruption budget.
 	HasFailingPod bool
-	// Untried counts the workloads that a slow start would first move with this node. The node with most goes first, so that their trials
-	// run at the same time, and a workload that cannot live on the new nodes shows that early.
-	Untried int
 
 	// Draining is true from Quorate's cordon on. Deregistering is true while no pod is evicted yet, because a load balancer of the
 	// group still has connections to the instance. Empty is true once its pods are gone.
@@ -40,7 +37,20 @@ type Instance struct {
 	Detached bool
 	// Leaving is true once the instance has been told to terminate.
 	Leaving bool
+
+	// Only [Share] and [SelectIdle] need the other fields. Pods counts the pods that a drain would move, by workload.
+	Pods map[string]int
+	// Idle is true if the rollout has launched it, and no workload uses it yet. Failing is true for a new node that fails a check.
+	Idle, Failing bool
+	// Evicting is true once its drain has got as far as its pods. NeedsTrial is true if those move to nodes that may harm them.
+	Evicting, NeedsTrial bool
+	// IsAttached is true if it is healthy in a load balancer of its group. HasLocalTarget is true if it serves a load balancer only
+	// through its own pods, so that no successor stands in for it until they have moved.
+	IsAttached, HasLocalTarget bool
 }
+
+// costsService reports whether a drain of the instance takes pods that may work.
+func (inst Instance) costsService() bool { return inst.Ready && !inst.Empty && !inst.Idle }
 
 // isValidated reports whether the instance is Ready, and has been so for long enough.
 func (inst Instance) isValidated() bool { return inst.Ready && !inst.Validating }
@@ -56,8 +66,8 @@ type Group struct {
 	CurrentSurge int
 	Instances    []Instance
 	Settings     topology.RollingUpdate
-	// SurgeRoom is the largest surge that a slow start may reach. With zero, it stays at one.
-	SurgeRoom int
+	// Allowance replaces the limits of Settings. [Share] sets it.
+	Allowance *Allowance
 
 	// ExceedsCapacity is true if the group has more members than Auto Scaling wants, and only scale-in protection keeps them.
 	ExceedsCapacity bool
@@ -73,10 +83,19 @@ type Group struct {
 	CannotSurge bool
 }
 
+// An Allowance is one group's part of the cluster's pace.
+type Allowance struct {
+	// Surge is its largest surge. Drains is how many nodes all groups together may drain at once.
+	Surge, Drains int
+}
+
 // groupState is a group together with the limits and counts that decisions are based on.
 type groupState struct {
 	Group
 	maxSurge, maxUnavailable int
+	// batchSize is how many nodes are drained at once. If isShared is true, that is the cluster's budget, which [Share] keeps to.
+	batchSize int
+	isShared  bool
 	// old holds the instances to replace that are not terminating yet, in replacement order.
 	old []Instance
 	// canaryReady is true if at least one up-to-date instance is validated.
@@ -129,8 +148,9 @@ func newGroupState(group Group) groupState {
 	}
 
 	state.canaryReady = working > 0
-	if group.Settings.SlowStart && !group.CannotSurge {
-		state.maxSurge = SlowStartSurge(group.Desired, working, group.SurgeRoom)
+	state.batchSize = state.maxSurge + state.maxUnavailable
+	if group.Allowance != nil {
+		state.maxSurge, state.batchSize, state.isShared = group.Allowance.Surge, group.Allowance.Drains, true
 	}
 
 	state.sortOldInstances()
@@ -163,7 +183,7 @@ func (s *groupState) sortOldInstances() {
 			compareDrainOrder(a, b),
 			cmp.Compare(oldPerZone[b.Zone], oldPerZone[a.Zone]),
 			cmp.Compare(s.perZone[a.Zone], s.perZone[b.Zone]),
-			cmp.Compare(b.Untried, a.Untried),
+			cmp.Compare(len(b.Pods), len(a.Pods)),
 			a.Launched.Compare(b.Launched),
 			cmp.Compare(a.ID, b.ID),
 		)
@@ -178,6 +198,7 @@ func compareDrainOrder(a, b Instance) int {
 		cmp.Compare(boolToInt(a.Detached), boolToInt(b.Detached)),
 		cmp.Compare(boolToInt(a.isValidated()), boolToInt(b.isValidated())),
 		cmp.Compare(boolToInt(b.HasFailingPod), boolToInt(a.HasFailingPod)),
+		cmp.Compare(boolToInt(b.Idle), boolToInt(a.Idle)),
 		cmp.Compare(a.Targets, b.Targets),
 	)
 }

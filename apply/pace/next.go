@@ -16,6 +16,8 @@ type Batch struct {
 	Start, Continue []string
 	// Return has those of Continue that return to service. MayPostpone has those that do so if their drain is blocked.
 	Return, MayPostpone []string
+	// Held has those of Start and Continue that only leave their load balancers for now, and keep their pods.
+	Held []string
 	// Wait is the reason why the group cannot proceed further yet.
 	Wait condition.Condition
 }
@@ -25,28 +27,29 @@ type Batch struct {
 //
 // Otherwise a group of 10 with maxUnavailable 3 and no surge would terminate 3 working nodes for an image that does not boot. With a
 // canary it loses 1.
-func Next(group Group) Batch {
-	state := newGroupState(group)
-	if len(state.old) == 0 {
-		return Batch{Wait: state.terminationWait()}
+func Next(group Group) Batch { return newGroupState(group).next() }
+
+func (s groupState) next() Batch {
+	if len(s.old) == 0 {
+		return Batch{Wait: s.terminationWait()}
 	}
 
-	batch := state.continueDrains()
+	batch := s.continueDrains()
 	switch {
-	case state.canaryReady:
-		batch.Start = state.startReplacements(state.freeSlots(), len(state.old))
-		if surge := state.wantedSurge(nil); surge > state.CurrentSurge {
+	case s.canaryReady:
+		batch.Start = s.startReplacements(s.freeSlots(), len(s.old))
+		if surge := s.wantedSurge(nil); surge > s.CurrentSurge {
 			batch.Surge = surge
 		}
-	case state.isCanaryInFlight():
+	case s.isCanaryInFlight():
 		batch.Wait = condition.Of(condition.CanaryFirst)
 	default:
-		batch.Start, batch.Surge = state.startCanary()
+		batch.Start, batch.Surge = s.startCanary()
 	}
 
 	doesNothing := len(batch.Start)+len(batch.Continue)+batch.Surge == 0
 	if doesNothing && !batch.Wait.IsSet() {
-		batch.Wait = state.waitReason()
+		batch.Wait = s.waitReason()
 	}
 	return batch
 }
@@ -62,10 +65,10 @@ func (s groupState) startCanary() (start []string, surge int) {
 	// earlier commit. Within maxSurge, the next commit would have to terminate a working node to find out that its template does not
 	// boot. It launches a sixth instead.
 	//
-	// A commit also restarts a slow start, whose surge may have grown to a quarter. If no node may go, only a canary gets it going again.
+	// At the cluster's pace, an earlier commit may have booted a successor for each node.
 	limit := s.maxSurge
-	if s.Settings.SlowStart && s.CanaryLost {
-		limit = quarterOf(s.Desired)
+	if s.Settings.SlowStart {
+		limit = max(limit, s.Desired)
 	}
 
 	maySurge := s.maxSurge > 0 || s.NeedsRoom || s.CanaryLost
@@ -95,11 +98,16 @@ func (s groupState) isCanaryInFlight() bool {
 // freeSlots returns how many more instances may become unavailable now. As in kops, no more than maxSurge plus maxUnavailable are
 // drained at once, even if the group has nodes to spare.
 func (s groupState) freeSlots() int {
-	batchSize := s.maxSurge + s.maxUnavailable
+	spare := max(0, s.available-(s.Desired-s.maxUnavailable))
+	if s.isShared {
+		return spare
+	}
+
+	batchSize := s.batchSize
 	for _, inst := range s.old {
 		batchSize -= boolToInt(inst.Draining && inst.Ready && !inst.Empty && !inst.Deregistering)
 	}
-	return max(0, min(batchSize, s.available-(s.Desired-s.maxUnavailable)))
+	return max(0, min(batchSize, spare))
 }
 
 // maxPostponedBatches limits the drains that are postponed. If that many nodes are blocked, the cause is probably on all of them, and
@@ -114,8 +122,10 @@ func (s groupState) continueDrains() (batch Batch) {
 	for _, inst := range s.old {
 		postponed += boolToInt(inst.Blocked && !inst.Draining)
 	}
-	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool { return !inst.Blocked && !inst.Draining })
-	mayTryOthers := othersWaiting && postponed < maxPostponedBatches*(s.maxSurge+s.maxUnavailable)
+	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool {
+		return !inst.Blocked && (!inst.Draining || (s.isShared && !inst.Evicting && !inst.Empty))
+	})
+	mayTryOthers := othersWaiting && postponed < maxPostponedBatches*s.batchSize
 
 	// A commit in the middle of a batch brings a template that has not worked yet. It may cost only one of the batch's nodes, even if
 	// the others are empty: they can still take pods, and their successors may never boot.
@@ -189,7 +199,7 @@ func (s groupState) terminationWait() condition.Condition {
 // maxUnavailable instances, and at least one, are drained and terminated at a time. An empty one no longer counts.
 func Retire(group Group) (batch Batch) {
 	state := newGroupState(group)
-	free := max(1, state.maxSurge+state.maxUnavailable) - state.terminating
+	free := max(1, state.batchSize) - state.terminating
 
 	// Drains that have begun always continue, and count against the limit before any new one starts.
 	for _, inst := range state.old {

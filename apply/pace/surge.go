@@ -9,7 +9,7 @@ import (
 // wantedSurge returns how many instances the group should have beyond its size, once those in ending are gone.
 //
 // An instance that waits for its connections does not count against maxSurge, so that the next successor boots meanwhile. With the
-// defaults of AWS, each takes five minutes.
+// defaults of AWS, each takes five minutes. A share of the cluster's room has no such exception, unless it is only kops's surge of one.
 func (s groupState) wantedSurge(ending []string) int {
 	due := s.listDue(ending)
 
@@ -18,7 +18,7 @@ func (s groupState) wantedSurge(ending []string) int {
 		surge -= boolToInt(inst.Detached && !inst.Empty)
 	}
 	for _, inst := range due {
-		surge += boolToInt(inst.Deregistering && s.maxSurge > 0)
+		surge += boolToInt(inst.Deregistering && s.maxSurge > 0 && (!s.isShared || s.maxSurge == 1))
 	}
 	surge = max(0, min(surge, len(due)))
 

@@ -42,9 +42,8 @@ type Input struct {
 	Changes  []Change
 	Want     topology.Topology
 	Have     actual.State
-	// SlowStarts are the groups for which [Findings.SurgeRoom] is wanted. ParallelGroups of them may roll at once.
-	SlowStarts     []topology.Ref
-	ParallelGroups int
+	// SlowStarts are the groups for which [Findings.SurgeRoom] is wanted.
+	SlowStarts []topology.Ref
 	// Restarted is a control-plane group that a restore stops and starts. The volumes in Changes then replace its present ones.
 	Restarted topology.AutoScalingGroup
 }
@@ -63,7 +62,8 @@ type Findings struct {
 	Problems []Finding
 	// Warnings describe checks that could not be run, and things that may become a problem.
 	Warnings []string
-	// SurgeRoom has, for each of [Input.SlowStarts], how many instances fit into its half of the free vCPUs and addresses.
+	// SurgeRoom has, for each of [Input.SlowStarts], how many instances fit into half of the free vCPUs and addresses.
+	// The groups share that room.
 	SurgeRoom map[topology.Ref]int
 }
 

@@ -73,9 +73,7 @@ func measureSurgeRoom(ctx context.Context, clients awsapi.Clients, in Input, fin
 			findings.addWarning("%s is replaced one instance at a time, because its free prefixes are unknown: %s", group.Name, awscall.Explain(err))
 		}
 
-		fitting := min(inQuotas, inSubnets)
-		sharers := max(1, min(in.ParallelGroups, len(in.SlowStarts)))
-		rooms[ref] = max(0, fitting-added) / surgeShare / sharers
+		rooms[ref] = max(0, min(inQuotas, inSubnets)-added) / surgeShare
 	}
 	return rooms
 }

@@ -123,9 +123,14 @@ func (a *assessment) listBlockers(instance subject, drains bool) []condition.Con
 	first := a.record.DrainCanaries[instance.group]
 	needsDrainCanary := drains && first != nil && !first.Passed
 	mayOverlap := instance.role == topology.Worker && !needsDrainCanary
+	bootsAhead := !drains && a.in.Rolling[instance.group].SlowStart
 
 	return a.subjects.listWaits(func(other subject) bool {
+		isWorkload := !isInstance(other.id) && !strings.HasPrefix(other.id, addonPrefix) && !strings.HasPrefix(other.id, checkPrefix)
+
 		switch {
+		case bootsAhead && isWorkload && other.watch.Problem.Starting && !other.isOverdue:
+			return false // a boot costs only money, so it does not wait for a pod that is on its way
 		case instance.isFromEarlierCommit && (other.watch.Inherited || other.isFromEarlierCommit):
 			return false // damage from an earlier commit does not block its own fix
 		case other.id == instance.id && (other.watch.Problem.Node || other.isUnvalidated):

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -141,6 +142,14 @@ func (a *assessment) hasValidatedNewNode(group topology.Ref) bool {
 func (p *CanaryStatus) updateDrainCanaries(a *assessment) {
 	isMoving := a.record.Workloads.Has(func(entry eviction.Entry) bool { return entry.Moving })
 
+	// Of the nodes that have left their load balancers ahead of their drains, any may be the first to evict.
+	for _, id := range slices.Sorted(maps.Keys(a.instances)) {
+		drain := p.DrainCanaries[a.instances[id].Owner()]
+		if drain != nil && a.isEvicting(id) && a.isDraining(drain.Instance) && !a.isEvicting(drain.Instance) {
+			drain.Instance = id
+		}
+	}
+
 	for group, drain := range p.DrainCanaries {
 		_, exists := a.instances[drain.Instance]
 		switch {
@@ -151,14 +160,29 @@ func (p *CanaryStatus) updateDrainCanaries(a *assessment) {
 			drain.Passed = !isMoving || a.in.At.Sub(drain.EndedAt) >= kube.StartupTime
 		}
 	}
+
+	// Pods that run on the new nodes of one zone run on the same nodes in another.
+	kinds := a.listKinds()
+	cohorts := a.listCohorts(kinds)
+	for group, drain := range p.DrainCanaries {
+		drain.Passed = drain.Passed || cohorts[kinds[group]].HasMovedPods
+	}
 }
 
 // checkCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
-// healthy for the configured time. Without a bake time, the canary's own group may launch its surge meanwhile. With one, the surge
-// would only stand empty.
+// healthy for the configured time. Without a bake time, the canary's own group may launch its surge meanwhile, and so may all that share
+// its pace, once it has a validated node. With one, the surge would only stand empty.
 func (p *CanaryStatus) checkCanary(a *assessment, group trackedGroup, id string, drains bool) condition.Condition {
 	plan := a.plan
 	canary := p.Canaries[group.Role]
+
+	isProven := func(other trackedGroup) bool {
+		return a.in.Rolling[other.Ref].SlowStart && a.hasValidatedNewNode(other.Ref)
+	}
+	if !drains && p.Bake == 0 && a.in.Rolling[group.Ref].SlowStart && slices.ContainsFunc(plan.groups, isProven) {
+		return condition.Condition{}
+	}
+
 	if canary == nil {
 		first := slices.IndexFunc(plan.groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == group.Role })
 

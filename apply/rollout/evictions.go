@@ -21,13 +21,13 @@ type Evictions struct {
 	removals *Removals
 	// claimed has the IDs of the instances that this reconcile begins to drain.
 	claimed map[string]bool
-	// onTrial has the IDs of the instances of a slow start whose first pods this reconcile evicts.
-	onTrial map[string]bool
 }
 
 // ClaimBudget takes the cluster's disruption budget for the drain of a worker, or returns what that waits for. Whatever the
-// reason for a removal, Ready nodes of only quorate.dev/parallel-groups groups are drained at once.
-func (e *Evictions) ClaimBudget(id string) condition.Condition {
+// reason for a removal, Ready nodes of only quorate.dev/parallel-groups groups are drained at once. Without that annotation, those that
+// share the cluster's pace count as one.
+func (s *State) ClaimBudget(id string) condition.Condition {
+	e := s.Evictions
 	if !e.node(id).Ready {
 		return condition.Condition{}
 	}
@@ -36,24 +36,32 @@ func (e *Evictions) ClaimBudget(id string) condition.Condition {
 		return e.CheckPodsKnown()
 	}
 
-	limit := 1
+	limit := 0
 	for _, group := range e.plan.groups {
 		limit = max(limit, group.Parallel)
 	}
 
 	isAwaited := e.holdsUpRemoval(id)
-	busy := map[string]bool{}
+	busy := map[topology.Ref]bool{}
 	for other, instance := range e.instances {
 		// An empty node no longer counts, unless it has no successor. Its pods may then have to return to it, or wait for this drain.
 		counts := e.runsPods(other) || (e.in.Dispositions[other] == groupstatus.Remove && !isAwaited)
 		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other) && counts
 		if e.claimed[other] || drainsReadyWorker {
-			busy[instance.Owner().Name] = true
+			busy[instance.Owner()] = true
 		}
 	}
 
-	if len(busy) >= limit && !busy[e.instances[id].Owner().Name] {
-		names := slices.Sorted(maps.Keys(busy))
+	own := e.instances[id].Owner()
+	if _, isShared := s.shares[own]; isShared && limit == 0 {
+		maps.DeleteFunc(busy, func(group topology.Ref, _ bool) bool { return s.shares[group].remove.Group != nil })
+	}
+
+	if len(busy) >= max(1, limit) && !busy[own] {
+		var names []string
+		for _, group := range slices.SortedFunc(maps.Keys(busy), topology.CompareRefs) {
+			names = append(names, group.Name)
+		}
 		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(names, 2, ", "))
 	}
 

@@ -38,6 +38,9 @@ func NextForWorkers(group input.WorkerGroup) action.Remediation {
 	}
 
 	remediation := decideHalt(group.Group, workerEvidence(group))
+	if remediation.IsEmpty() {
+		remediation = followHalt(group)
+	}
 	if remediation.IsEmpty() && areWorkersRolled(group) {
 		remediation.Verb = action.VerbClearMarks
 	}
@@ -56,7 +59,7 @@ func areWorkersRolled(group input.WorkerGroup) bool {
 	hasOld := slices.ContainsFunc(group.Instances, func(worker health.Worker) bool { return !worker.New && !worker.Leaving })
 
 	switch {
-	case !group.Marks.RolledFrom.IsSet():
+	case !group.Marks.RolledFrom.IsSet(), group.FollowsHalt:
 		return false
 	case !group.IsTemplateUnproven(): // it was reverted
 		return group.IsFull() && !group.CannotLaunch() && !group.RolloutPending

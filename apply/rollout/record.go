@@ -40,7 +40,7 @@ type Record struct {
 	Groups map[topology.Ref]int `json:"groups,omitempty"`
 
 	CanaryStatus
-	// Trials has an entry for each group that rolls with a slow start.
+	// Trials has an entry for each group that the rollout replaces at no pace of the user's.
 	Trials map[topology.Ref]TrialRecord `json:"trials,omitempty"`
 
 	// Attempts says, by group, since when the rollout has been working towards the group's present launch template.

@@ -199,7 +199,7 @@ func TestTheDrainOfSuchANodeGivesTheRemovalAnotherTry(t *testing.T) {
 		r.in.Kubernetes.Nodes.ByInstance["i-a1"] = emptied
 		r.reconcile(c.after)
 
-		hasBudget := !r.Evictions.ClaimBudget(c.drained).IsSet()
+		hasBudget := !r.ClaimBudget(c.drained).IsSet()
 		r.RecordWorkerDrain(r.in, action.RemoveWorkers{Reason: action.ForRollout}, r.in.Kubernetes.Nodes.ByInstance[c.drained])
 		r.save()
 		r.reconcile(8)

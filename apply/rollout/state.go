@@ -30,6 +30,8 @@ type State struct {
 	// warnings describes the failures that are in the baseline, and unrelatedFailures the failing pods that no drain answers for.
 	warnings, unrelatedFailures []string
 	validations                 map[topology.Ref]input.Validation
+	// shares is nil until [State.sharePace] has decided.
+	shares map[topology.Ref]share
 }
 
 // Advance compares the observed nodes, pods and checks with the record of the latest rollout. It returns the input with its validation of
@@ -93,7 +95,7 @@ func newState(v *view, record *Record) *State {
 	return &State{
 		Record:      record,
 		Removals:    removals,
-		Evictions:   &Evictions{assessment: seen, removals: removals, claimed: map[string]bool{}, onTrial: map[string]bool{}},
+		Evictions:   &Evictions{assessment: seen, removals: removals, claimed: map[string]bool{}},
 		seen:        seen,
 		validations: map[topology.Ref]input.Validation{},
 	}

@@ -54,6 +54,9 @@ func DecideTurn(in input.Cluster, state *State, step order.Step) Turn {
 	}
 
 	turn := decideInOrder(in, step)
+	if !state.IsTracking() {
+		turn = waitAmongShared(in, step, turn)
+	}
 	if step.MayRunEarly && in.Mode.AppliesPlan() {
 		turn = decideOutOfOrder(in, state, step, turn)
 	}

@@ -239,6 +239,7 @@ func (a *assessment) validateGroup(group trackedGroup) input.Validation {
 			validation.Superseded = a.listBlockingWorkers(group)
 		}
 		validation.Failed, validation.HasFailingTemplate = a.listFailedWorkers(group)
+		validation.SharedHalt = a.findSharedHalt(group)
 	}
 	return validation
 }

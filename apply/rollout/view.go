@@ -77,6 +77,9 @@ func (v *view) node(id string) kube.Node { return v.nodes()[id] }
 // isDraining reports whether the drain of an instance has begun.
 func (v *view) isDraining(id string) bool { return !v.node(id).Draining.IsZero() }
 
+// isEvicting reports whether that drain has got as far as the pods.
+func (v *view) isEvicting(id string) bool { return v.isDraining(id) && v.node(id).PodsToEvict != nil }
+
 // runsPods reports whether an instance exists, and is not drained. An empty one only waits for its connections and volumes.
 func (v *view) runsPods(id string) bool {
 	instance, exists := v.instances[id]

@@ -46,17 +46,25 @@ type WorkerBatch struct {
 	Phase disruption.Phase
 	// HasNewNode is set if the group has a validated node that stays.
 	HasNewNode bool
+	// ProvenGroups are those that share its pace, and have such a node.
+	ProvenGroups []topology.Ref
 }
 
 // SelectWorkers returns which of the workers that are to be removed go now.
 func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) WorkerBatch {
 	ref := remove.Group.Ref()
-	group := describePace(in, remove)
+	own, isShared := s.sharePace(in)[ref]
+	isShared = isShared && remove.Reason == action.ForRollout && slices.Equal(remove.Instances, own.remove.Instances)
 
-	// Without the pods, nothing would show that a larger batch is safe.
-	if replaces := remove.Reason == action.ForRollout || remove.Reason == action.ForRollback; replaces && s.IsTracking() {
-		group.SurgeRoom = in.SurgeRoom[ref]
-		s.Evictions.countUntried(group.Instances)
+	group := own.Group
+	if !isShared {
+		group = describePace(in, remove)
+	}
+
+	// A rollback may have a successor for each node to take back.
+	if remove.Reason == action.ForRollback && group.Settings.SlowStart && s.IsTracking() {
+		room := max(group.CurrentSurge, in.SurgeRoom[ref]/max(1, len(in.SurgeRoom)))
+		group.Settings.MaxSurge = topology.Count{N: max(1, min(room, pace.Quarter(group.Desired)))}
 	}
 	batch := WorkerBatch{Group: group, Phase: disruption.Start}
 
@@ -69,7 +77,10 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 
 	switch remove.Reason {
 	case action.ForRollout:
-		batch.Batch = pace.Next(group)
+		batch.Batch = own.Batch
+		if !isShared {
+			batch.Batch = pace.Next(group)
+		}
 	case action.ForRollback:
 		batch.Batch = pace.Next(group)
 		if !takesWorkingNode {
@@ -81,23 +92,39 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 			return WorkerBatch{Batch: pace.Batch{Wait: halt}}
 		}
 		batch.Batch = s.retireSurplus(group)
-	case action.ForRepair:
+	case action.ForRepair, action.ForIdleSurge:
 		group.Settings = topology.RollingUpdate{MaxUnavailable: topology.Count{N: len(group.Instances)}}
 		batch.Batch = pace.Retire(group)
+		if remove.Reason == action.ForIdleSurge {
+			batch.Phase = disruption.Repair // it takes no pod, and a pause is what it is for
+		}
 	}
 	batch.Wait = s.explainWait(ref, batch.Wait)
 
 	// What the cluster's health holds back is a better reason than the pace.
-	batch.Start = slices.DeleteFunc(batch.Start, func(id string) bool {
-		wait := s.checkDrainStart(in, remove, findInstance(group, id))
+	batch.Start = slices.DeleteFunc(slices.Clone(batch.Start), func(id string) bool {
+		wait := remove.Blocker
+		if !isShared {
+			wait = s.checkDrainStart(in, remove, findInstance(group, id), true)
+		}
 		batch.Wait = condition.First(wait, batch.Wait)
 		return wait.IsSet()
 	})
 
-	if remove.Reason == action.ForRollout {
-		var wait condition.Condition
-		batch.Start, wait = s.Evictions.limitCordons(ref, batch.Start)
-		batch.Wait = condition.First(wait, batch.Wait)
+	// A node that has left its load balancers ahead of its drain may evict only when the cluster's pace says so.
+	if !isShared && group.Settings.SlowStart && remove.Reason == action.ForRollout && s.IsTracking() && len(batch.Continue) > 1 {
+		batch.Held = slices.DeleteFunc(slices.Clone(batch.Continue), func(id string) bool {
+			return s.seen.isEvicting(id) || !s.seen.node(id).Ready
+		})
+		batch.Return = append(batch.Return, batch.Held...)
+		batch.Wait = condition.First(batch.Wait, condition.Of(condition.DrainsInProgress))
+	}
+
+	for other, part := range s.shares {
+		isProof := func(instance pace.Instance) bool { return instance.Ready && !instance.Validating && !instance.Old }
+		if isShared && slices.ContainsFunc(part.Group.Instances, isProof) {
+			batch.ProvenGroups = append(batch.ProvenGroups, other)
+		}
 	}
 
 	if batch.Surge > 0 {
@@ -210,8 +237,9 @@ func findInstance(group pace.Group, id string) pace.Instance {
 	return group.Instances[slices.IndexFunc(group.Instances, func(instance pace.Instance) bool { return instance.ID == id })]
 }
 
-// checkDrainStart returns what the drain of a worker waits for before it begins, or zero.
-func (s *State) checkDrainStart(in input.Cluster, remove action.RemoveWorkers, instance pace.Instance) condition.Condition {
+// checkDrainStart returns what the drain of a worker waits for before it begins, or zero. evicts is false if it only leaves its load
+// balancers for now.
+func (s *State) checkDrainStart(in input.Cluster, remove action.RemoveWorkers, instance pace.Instance, evicts bool) condition.Condition {
 	ref := remove.Group.Ref()
 	if wait := condition.First(remove.Blocker, s.ExplainStall(in, ref, instance.ID)); wait.IsSet() {
 		return wait
@@ -225,9 +253,11 @@ func (s *State) checkDrainStart(in input.Cluster, remove action.RemoveWorkers, i
 		return wait
 	}
 
-	if remove.Reason == action.ForRollout {
-		drains := !s.Evictions.evictsLater(instance.ID)
-		return s.MayReplace(ref, instance.ID, drains)
+	switch remove.Reason {
+	case action.ForRollout:
+		return s.MayReplace(ref, instance.ID, evicts)
+	case action.ForIdleSurge:
+		return condition.Condition{}
 	}
 
 	// Any other removal may be the cure for an unhealthy cluster, so it waits only for the pods that it has evicted itself. A node that
@@ -262,7 +292,7 @@ func (s *State) ExplainStall(in input.Cluster, group topology.Ref, id string) co
 	if !in.Limits.Stalled || !in.Kubernetes.Nodes.ByInstance[id].Ready || isForced {
 		return condition.Condition{}
 	}
-	return condition.First(s.Evictions.CheckOtherReplicas(id), s.Evictions.checkFailedTrial(id))
+	return s.Evictions.CheckOtherReplicas(id)
 }
 
 // RecordWorkerDrain records what runs on a node whose drain is about to begin.
@@ -274,7 +304,7 @@ func (s *State) RecordWorkerDrain(in input.Cluster, remove action.RemoveWorkers,
 	switch {
 	case remove.Reason == action.ForRollout && node.Name != "":
 		s.RecordDrain(node.Instance)
-	case remove.Reason != action.ForRollout && node.Ready:
+	case remove.Reason != action.ForRollout && remove.Reason != action.ForIdleSurge && node.Ready:
 		s.Removals.RecordRemoval(node.Instance, in.Rolling[remove.Group.Ref()].RecoveryLimit())
 	}
 }
@@ -300,7 +330,9 @@ func (b WorkerBatch) ListToTaint(in input.Cluster, remove action.RemoveWorkers) 
 		switch {
 		case remove.Reason == action.ForScaleDown:
 			old = change.Surplus()
-		case remove.Reason == action.ForRollout && change.Ref == remove.Group.Ref() && b.HasNewNode && in.Mode.AppliesPlan():
+		case remove.Reason != action.ForRollout, !in.Mode.AppliesPlan():
+			continue
+		case change.Ref == remove.Group.Ref() && b.HasNewNode, slices.Contains(b.ProvenGroups, change.Ref):
 			old = change.Old
 		}
 

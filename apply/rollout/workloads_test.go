@@ -108,7 +108,7 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 		r.plan.groups[1].Parallel = c.parallel
 		r.in.Kubernetes.Nodes.ByInstance["i-b2"] = kube.Node{Name: "i-b2"}
 		r.reconcile(1)
-		r.Evictions.ClaimBudget("i-a1")
+		r.ClaimBudget("i-a1")
 		if c.earlierReconcile {
 			r.setDraining(r.in.At)
 			r.reconcile(1)
@@ -121,7 +121,7 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 			r.reconcile(1)
 		}
 
-		if got := r.Evictions.ClaimBudget(c.next).MessageID; got != c.want {
+		if got := r.ClaimBudget(c.next).MessageID; got != c.want {
 			t.Errorf("%s: ClaimBudget = %q, want %q", name, got, c.want)
 		}
 	}

@@ -50,8 +50,10 @@ func buildPlan(in diff.Input) diff.Plan {
 	plan.SortChanges()
 
 	plan.NeedlessPins = listNeedlessPins(in)
-	for _, settings := range in.Rolling {
+	plan.SlowStarts = map[topology.Ref]bool{}
+	for group, settings := range in.Rolling {
 		plan.ParallelGroups = max(plan.ParallelGroups, settings.ParallelGroups)
+		plan.SlowStarts[group] = settings.SlowStart
 	}
 
 	noteLostPermissions(&plan)

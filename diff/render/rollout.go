@@ -123,8 +123,11 @@ type Pace struct {
 	// uses the new template yet.
 	Batches int  `json:"batches"`
 	Canary  bool `json:"canary"`
-	// SlowStart is set if the batches grow, and Surge is only the largest. HourlyCost is the list price of that surge, or zero.
+	// SlowStart is set if the pace is the cluster's. Surge is then the peak of all Groups that share it, and HourlyCost its list price, or
+	// zero. Drains is how many of their nodes are drained at once.
 	SlowStart  bool    `json:"slowStart,omitempty"`
+	Groups     int     `json:"groups,omitempty"`
+	Drains     int     `json:"drains,omitempty"`
 	HourlyCost float64 `json:"hourlyCost,omitempty"`
 	Currency   string  `json:"currency,omitempty"`
 }
@@ -132,9 +135,13 @@ type Pace struct {
 // String formats the pace, such as "1 extra instance at a time, 3 batches".
 func (p Pace) String() string {
 	if p.SlowStart {
-		text := "slow start, from 1 to " + printable.Count(p.Surge, "extra instance") + " at a time, " + printable.Count(p.Batches, "batch", "batches")
+		text := "up to " + printable.Count(p.Surge, "extra instance")
 		if p.HourlyCost > 0 {
-			text += fmt.Sprintf(", the largest for %.2f %s an hour", p.HourlyCost, p.Currency)
+			text += fmt.Sprintf(" for %.2f %s an hour", p.HourlyCost, p.Currency)
+		}
+		text += ", and " + printable.Count(p.Drains, "drain") + " at a time"
+		if p.Groups > 1 {
+			text += fmt.Sprintf(", shared by %d groups", p.Groups)
 		}
 		return text
 	}

@@ -411,8 +411,8 @@ var (
 		actor: Service,
 		text:  "{workload} must run for 5 minutes on the new nodes before more old nodes are drained",
 		explanation: "A workload can fail some minutes after it starts, so a rollout begins slowly. In the workload's first five minutes on " +
-			"the new nodes, Quorate drains at most a quarter of the group, or two nodes. This applies only if the manifests set neither " +
-			"maxSurge nor maxUnavailable.",
+			"the new nodes, Quorate drains at most a quarter of the workers that roll, or two nodes, and moves only a minority of a " +
+			"StatefulSet. This applies only if the manifests set neither maxSurge nor maxUnavailable.",
 	})
 
 	TargetsNeeded = CodePaceWaits.define("TargetsNeeded", message{
@@ -447,9 +447,10 @@ var (
 	})
 
 	OtherGroupDrains = CodePaceWaits.define("OtherGroupDrains", message{
-		actor:       Service,
-		text:        "nodes of {groups} are drained first",
-		explanation: "Nodes of only one worker group are drained at a time, or of as many as quorate.dev/parallel-groups allows.",
+		actor: Service,
+		text:  "nodes of {groups} are drained first",
+		explanation: "Nodes of only one worker group are drained at a time, or of as many as quorate.dev/parallel-groups allows. Without " +
+			"that annotation, the groups that roll at no pace of their own count as one.",
 	})
 
 	WorkersStayFirst = CodePaceWaits.define("WorkersStayFirst", message{
@@ -725,6 +726,33 @@ var (
 			"--auto-scaling-group-name {name}",
 		explanation: "A lifecycle hook can delay a termination for up to two days. That time does not count against the new instance or " +
 			"its launch template.",
+	})
+
+	DrainsInProgress = CodePaceWaits.define("DrainsInProgress", message{
+		actor: Service,
+		text:  "the next drain waits for those that have begun",
+		explanation: "The groups that set neither maxSurge nor maxUnavailable share one budget for drains: a quarter of the workers that roll. " +
+			"A node may leave its load balancers before its turn, and keeps its pods until then.",
+	})
+
+	OtherZoneDrains = CodePaceWaits.define("OtherZoneDrains", message{
+		actor:       Service,
+		text:        "nodes in {zone} are drained first",
+		explanation: "Of the groups that have one zone each, and set neither maxSurge nor maxUnavailable, only one zone is drained at a time.",
+	})
+
+	SurgeRoomInUse = CodePaceWaits.define("SurgeRoomInUse", message{
+		actor: Service,
+		text:  "its new instances wait until other groups have given back theirs",
+		explanation: "The extra instances of all groups together take at most half of the free vCPU quota and of the free addresses. A higher " +
+			"quota or larger subnets let more boot at once.",
+	})
+
+	SurgeGivenBack = CodePaceWaits.define("SurgeGivenBack", message{
+		actor: Service,
+		text:  "{group} gives back {instances} while its rollout stands still",
+		explanation: "Successors boot ahead of the drains. In a halt, a pause or a closed window, Quorate ends those that run no pod yet, and " +
+			"launches them again when the rollout continues.",
 	})
 )
 

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -20,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kubeclient"
+	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/fleet/schedule"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -182,6 +185,21 @@ func (b *bigCluster) launchWorkers() {
 		b.addServiceBalancer()
 	}
 
+	// The plan's estimate learns from the nodes that run, and those of the saved region have booted faster.
+	for _, i := range slices.Clone(b.instances) {
+		if !i.isControlPlane() {
+			b.terminate(i)
+			continue
+		}
+
+		readyAfter, err := time.ParseDuration(i.Tags[topology.TagReadyAfter])
+		b.must(err)
+		b.mustCall(b.aws.EC2.CreateTags(b.t.Context(), &ec2.CreateTagsInput{
+			Resources: []string{i.ID},
+			Tags:      []ec2types.Tag{{Key: new(topology.TagReadyAfter), Value: new((readyAfter + workerBootTime - shortBoot).String())}},
+		}))
+	}
+
 	for _, name := range b.shape.groups {
 		b.mustCall(b.aws.AutoScaling.SetDesiredCapacity(b.t.Context(), &autoscaling.SetDesiredCapacityInput{
 			AutoScalingGroupName: &b.group(name).Name,
@@ -201,7 +219,7 @@ func (b *bigCluster) launchWorkers() {
 
 	switch b.shape.replaces {
 	case "upgrade":
-		b.old = slices.Clone(b.instances)
+		b.old = slices.DeleteFunc(slices.Clone(b.instances), func(i *instance) bool { return !i.stays() })
 	case "control-plane":
 		b.old = slices.DeleteFunc(slices.Clone(b.instances), func(i *instance) bool { return !i.isControlPlane() })
 	}

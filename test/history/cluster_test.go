@@ -464,7 +464,7 @@ func (c *cluster) observeTakeOuts(by actor) {
 			c.logf("Quorate takes %s out (detached %t, serving %t)", i.name, i.isDetached(), i.isServing())
 			i.group.takenOutAt = time.Now()
 			i.isSurplus = c.isScalingDown(i.group)
-			i.endsSurge = c.isLeftOfSurge(i)
+			i.endsSurge = c.isLeftOfSurge(i) || c.isIdleSurge(i)
 			c.recordLeavingTarget(i)
 			c.recordDisruption()
 			c.checker.onTakeOut(c, i)

@@ -237,6 +237,13 @@ var aims = []aim{
 		events:  []string{"1 type=spot 10", "1 type=batch 10", "1 kubelet=batch 10", "1 kubelet=nodes 10", "1 add-tag=nodes 10", "1 kill 10"},
 		weight:  8,
 	},
+	{ // The rollout stops, or changes its mind, when successors have booted ahead in all zones.
+		opener:  regexp.MustCompile(`=(workers|all)$|upgrade`),
+		trait:   "zonal",
+		moments: []string{"take-out", "eviction", "termination"},
+		events:  []string{"3 pause 10", "3 freeze 10", "3 revert 18", "3 kubelet=workers 18", "1 type=nodes 18", "3 kill 10", "2 no-capacity=workers 18"},
+		weight:  12,
+	},
 	{ // The owner breaks the application, or needs less of it, during a rollout or soon after.
 		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers|all)`),
 		moments: []string{"eviction", "termination", "finished", "finished"},

@@ -102,7 +102,7 @@ func keepsHarmfulTemplate(c *cluster, g *group) string {
 func replacesToContain(c *cluster, removed *instance) string {
 	g := removed.group
 	isContained := g.hasHalted() && c.operator.wanted(g).Type == typeBadApp && !c.isAffected(damaged, g)
-	if !isContained || !removed.works() || removed.isSurplus || !c.isPaced(g) {
+	if !isContained || !removed.works() || removed.isSurplus || !c.isPaced(g) || c.isIdleSurge(removed) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s, although only the application has halted its group", removed.name)

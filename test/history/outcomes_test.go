@@ -342,23 +342,41 @@ func succeedsDuringTrial(c *cluster) string {
 // overspendsTrial counts the nodes that lose the application during a trial, whatever has been committed since. A revert and a fix
 // replace the nodes that are on trial, which costs no old one.
 func overspendsTrial(c *cluster, from *instance) string {
-	g := from.group
-	open := find(g.trials, (*trial).isOpen)
-	if open == nil || !c.operator.head().SlowStart || !c.isPaced(g) || from.Template != g.settled || c.ignoresApplication() {
+	if !c.operator.head().SlowStart || !c.isPaced(from.group) || from.Template != from.group.settled || c.ignoresApplication() {
 		return ""
 	}
 
-	lost := 0
-	for _, tried := range g.trials {
+	var all []*trial
+	workers := 0
+	for _, g := range c.groups {
+		if !isControlPlane(g.name) && (len(g.trials) > 0 || g.settled != c.operator.wanted(g)) {
+			all = append(all, g.trials...)
+			workers += g.size()
+		}
+	}
+
+	// What has passed on the nodes of one group need not do so again on the same nodes in another zone.
+	open := find(all, func(t *trial) bool {
+		hasPassed := func(other *trial) bool {
+			return other.template == t.template && !other.beganAt.IsZero() && !other.isOpen()
+		}
+		return t.isOpen() && !slices.ContainsFunc(all, hasPassed)
+	})
+	if open == nil {
+		return ""
+	}
+
+	lost := map[*instance]bool{}
+	for _, tried := range all {
 		for _, i := range tried.drained {
-			if i.Template == g.settled && !i.lostPodsAt.Before(open.beganAt.Add(-tick)) {
-				lost++
+			if i.Template == i.group.settled && !i.lostPodsAt.Before(open.beganAt.Add(-tick)) {
+				lost[i] = true
 			}
 		}
 	}
 
-	if lost > max(2, (g.size()+3)/4) {
-		return fmt.Sprintf("%d nodes of %s have lost the application since its trial began at %s", lost, g.name, c.format(open.beganAt))
+	if len(lost) > max(2, (workers+3)/4) {
+		return fmt.Sprintf("%d nodes have lost the application since its trial began at %s", len(lost), c.format(open.beganAt))
 	}
 	return ""
 }

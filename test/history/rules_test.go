@@ -58,6 +58,7 @@ var rules = []rule{
 	{name: "early-rollback", class: safety, onSwitch: rollsBackEarly},
 	{name: "canary", class: safety, onTakeOut: skipsCanary},
 	{name: "one-group", class: safety, onTakeOut: drainsTooManyGroups},
+	{name: "drain-budget", class: safety, onEviction: exceedsDrainBudget},
 	{name: "order", class: safety, onSwitch: overtakesControlPlane, onTakeOut: drainsAheadOfControlPlane},
 	{name: "needless", class: safety, onRemoval: replacesCurrentNode},
 	{name: "last-pod", class: safety, onEviction: tookLastPod},

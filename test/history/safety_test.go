@@ -311,14 +311,21 @@ func skipsCanary(c *cluster, taken *instance) string {
 }
 
 func drainsTooManyGroups(c *cluster, taken *instance) string {
+	turnOf := func(g *group) string {
+		if c.sharesPace(g) {
+			return "the groups that share a pace"
+		}
+		return g.name
+	}
+
 	draining := map[string]bool{}
 	for _, i := range c.instances {
 		if !i.isControlPlane() && c.isDraining(i, taken) && c.operator.isGood(i.Template) {
-			draining[i.group.name] = true
+			draining[turnOf(i.group)] = true
 		}
 	}
 
-	if !taken.isCordoned || !draining[taken.group.name] || len(draining) <= c.operator.head().parallelGroups() {
+	if !taken.isCordoned || c.isIdleSurge(taken) || !draining[turnOf(taken.group)] || len(draining) <= c.operator.head().parallelGroups() {
 		return ""
 	}
 	return fmt.Sprintf("Quorate drains %v at once", slices.Sorted(maps.Keys(draining)))
@@ -390,7 +397,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	if removed.isControlPlane() && (c.hasOutdatedVolume(removed) || c.mayGiveUpQuorum()) {
 		return ""
 	}
-	if !removed.isControlPlane() && (!c.isPaced(g) || removed.isSurplus || removed.endsSurge || (g.isShrinking && g.endsSurge)) {
+	if !removed.isControlPlane() && (!c.isPaced(g) || removed.isSurplus || removed.endsSurge || (g.isShrinking && g.endsSurge) || c.isIdleSurge(removed)) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s, which is up to date and needs no repair", removed.name)
@@ -438,7 +445,7 @@ func (c *cluster) isReplacement(removed *instance) bool {
 	hasSuccessor := removed.Template != g.Launches && g.proven[g.Launches] // a surge also exceeds maxSize
 	isScaleDown := isSurplus && !hasSuccessor
 	isRestore := removed.isControlPlane() && c.isExcused(restoring, g.name)
-	return removed.works() && !isScaleDown && !isRestore
+	return removed.works() && !isScaleDown && !isRestore && !c.isIdleSurge(removed)
 }
 
 // breaksHold lets Quorate finish a node that it had taken out before, and remove the nodes of a bad template.
@@ -538,11 +545,21 @@ func risksSecondNode(_ *cluster, removed *instance) string {
 
 func rollsBackGoodTemplate(c *cluster, g *group, from awssim.Template) string {
 	isWanted := c.operator.knew(time.Now(), func(head *commit) bool { return c.operator.template(head.spec, g.name) == from })
-	hasOtherCause := c.isAffected(damaged, g) || c.isExcused(edited, g.name)
+	hasOtherCause := c.isAffected(damaged, g) || c.isExcused(edited, g.name) || c.sharesHaltedEdit(g, from)
 	if !isWanted || !c.operator.isGood(from) || hasOtherCause {
 		return ""
 	}
 	return fmt.Sprintf("Quorate rolled %s back from a good template", g.name)
+}
+
+// sharesHaltedEdit reports whether a template of a group has an edit that the template of a halted group has too.
+func (c *cluster) sharesHaltedEdit(g *group, t awssim.Template) bool {
+	return c.sharesPace(g) && slices.ContainsFunc(c.groups, func(other *group) bool {
+		failed := c.operator.wanted(other)
+		sharesImage := t.Image != g.settled.Image && t.Image == failed.Image
+		sharesBootFiles := t.UserData != g.settled.UserData && failed.UserData != other.settled.UserData
+		return other != g && other.Tags[haltTag] != "" && (sharesImage || sharesBootFiles || (t.Type != g.settled.Type && t.Type == failed.Type))
+	})
 }
 
 // rollsBackGoodNode is about the nodes of earlier commits. A node that has only just joined may not have been validated.
@@ -576,6 +593,7 @@ func (c *cluster) outOfService(g *group) string {
 
 	// A revert ends no halt during a pause, nor does a fix while it waits for staging.
 	isHalted := g.hasHalted() || (g.Tags[haltTag] != "" && (!c.mayAct() || c.mayAwaitOthers()))
+	isHalted = isHalted || (c.sharesPace(g) && c.isAnyGroupHalted())
 
 	for _, i := range c.instances {
 		switch {

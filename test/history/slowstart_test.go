@@ -2,6 +2,7 @@ package history
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,31 +13,26 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// trackSurge returns the largest surge that the group nodes has had so far.
-func (b *bigCluster) trackSurge() (largest *int) {
-	largest = new(int)
-	b.onTick = func() { *largest = max(*largest, b.group("nodes").Desired-b.shape.workers) }
-	return largest
-}
-
-func TestASlowStartGrowsToAQuarterOfTheGroupOrHalfOfTheFreeQuota(t *testing.T) {
+func TestTheSurgeTakesHalfOfTheFreeQuotaOrOneForEachNodeThatIsLeft(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ freeInstances, want int }{
-		"with room":            {freeInstances: 1000, want: 4},
-		"with room for five":   {freeInstances: 5, want: 2},
-		"with room for no two": {freeInstances: 1, want: 1},
+	for name, c := range map[string]struct{ freeInstances, least, most int }{
+		"with room":            {freeInstances: 1000, least: 6, most: 9},
+		"with room for nine":   {freeInstances: 9, least: 3, most: 4},
+		"with room for no two": {freeInstances: 1, least: 1, most: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			withBigCluster(t, shape{workers: 16}, func(t *testing.T, b *bigCluster) {
+			withBigCluster(t, shape{workers: 9, groups: zonalGroups}, func(t *testing.T, b *bigCluster) {
 				const vcpusPerInstance = 2
 				b.region.SetQuotas(map[string]float64{standardVCPUs: float64(vcpusPerInstance * (len(b.instances) + c.freeInstances))})
-				largest := b.trackSurge()
 
 				b.rollWithQuorate()
 
-				if *largest != c.want {
-					t.Errorf("the surge has reached %d, want %d", *largest, c.want)
+				if surge := b.mostWorkers - b.shape.workers; surge < c.least || surge > c.most {
+					t.Errorf("the surge has reached %d, want %d to %d", surge, c.least, c.most)
+				}
+				if b.mostDrains > 3 {
+					t.Errorf("%d of 9 nodes were drained at once", b.mostDrains)
 				}
 				if outages := b.countOutages(); outages > 0 {
 					t.Errorf("%d applications were without a ready pod", outages)
@@ -44,6 +40,76 @@ func TestASlowStartGrowsToAQuarterOfTheGroupOrHalfOfTheFreeQuota(t *testing.T) {
 			})
 		})
 	}
+}
+
+// countIdle counts the new workers without a pod of an application.
+func (b *bigCluster) countIdle() (count int) {
+	for _, i := range b.instances {
+		if !i.isControlPlane() && i.stays() && !slices.Contains(b.old, i) && b.kube.podsOn(i) == 0 {
+			count++
+		}
+	}
+	return count
+}
+
+func TestAPauseGivesBackIdleSuccessorsAndTheNodesThatRanAhead(t *testing.T) {
+	t.Parallel()
+	withBigCluster(t, shape{workers: 9, groups: zonalGroups, balancer: "ingress"}, func(t *testing.T, b *bigCluster) {
+		b.startQuorate()
+		b.commitType(goodTypes[1])
+		b.runUntil(time.Hour, func() bool { return b.mostWorkers >= 17 && b.mostDrains >= 5 })
+
+		emptied := b.countEmptied()
+		b.commitEdit(func(s *spec) { s.Annotations["paused"] = "true" })
+		end := time.Now().Add(12 * time.Minute)
+		b.runUntil(time.Hour, func() bool { return time.Now().After(end) })
+
+		b.act(func() {
+			saveTrace(t, "pause", nil, outcome{trace: strings.Join(b.trace, "\n")})
+			if idle := b.countIdle(); idle > len(zonalGroups) {
+				t.Errorf("%d successors are idle, want at most the one with which each group proves its template", idle)
+			}
+			if more := b.countEmptied() - emptied; more > 1 {
+				t.Errorf("%d more nodes have lost their pods", more)
+			}
+			if i := find(b.instances, func(i *instance) bool { return i.stays() && i.isOutOfService() }); i != nil {
+				t.Errorf("%s is out of service", i.name)
+			}
+		})
+
+		b.commitEdit(func(s *spec) { delete(s.Annotations, "paused") })
+		b.runUntil(time.Hour, b.isRolled)
+	})
+}
+
+func TestAHaltRestoresTheGroupsThatShareItsEdit(t *testing.T) {
+	t.Parallel()
+	withBigCluster(t, shape{workers: 9, groups: zonalGroups}, func(t *testing.T, b *bigCluster) {
+		b.startQuorate()
+		b.kube.SetFaults(kubesim.Faults{Crashes: func(pod corev1.Pod, instanceType string) bool {
+			return pod.Labels["app"] == "app-1" && instanceType == typeBadApp
+		}})
+
+		b.commitType(typeBadApp)
+		b.runUntil(time.Hour, b.isAnyGroupHalted)
+		end := time.Now().Add(5 * time.Minute)
+		b.runUntil(time.Hour, func() bool { return time.Now().After(end) })
+
+		b.act(func() {
+			saveTrace(t, "shared-halt", nil, outcome{trace: strings.Join(b.trace, "\n")})
+			for _, name := range zonalGroups {
+				if launches := b.group(name).Launches.Type; launches != goodTypes[0] {
+					t.Errorf("%s launches %s", name, launches)
+				}
+			}
+			if idle := b.countIdle(); idle > 0 {
+				t.Errorf("%d successors are idle", idle)
+			}
+		})
+
+		b.commitType(goodTypes[1])
+		b.runUntil(time.Hour, b.isRolled)
+	})
 }
 
 func TestASlowStartGoesOnWithWhatAWSGives(t *testing.T) {
@@ -73,7 +139,7 @@ func TestASlowStartGoesOnWithWhatAWSGives(t *testing.T) {
 	})
 }
 
-func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheGroup(t *testing.T) {
+func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheWorkers(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		shape
@@ -83,7 +149,8 @@ func TestAWorkloadThatFailsWithinFiveMinutesCostsAQuarterOfTheGroup(t *testing.T
 		"in a small group":       {shape: shape{workers: 6}, most: 2},
 		"on the first node":      {shape: shape{workers: 24}, most: 6},
 		"first in a later batch": {shape: shape{workers: 24}, movesAfter: 9, most: 6},
-		"behind a load balancer": {shape: shape{workers: 12, balancer: "ingress"}, most: 3},
+		"behind a load balancer": {shape: shape{workers: 12, groups: zonalGroups, balancer: "ingress"}, most: 3},
+		"across zonal groups":    {shape: shape{workers: 12, groups: zonalGroups}, most: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

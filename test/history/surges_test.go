@@ -112,7 +112,7 @@ func exceedsSurge(c *cluster, taken *instance) string {
 	}
 	limit := c.operator.head().Surge
 	if c.operator.head().SlowStart {
-		limit = max(1, (g.size()+g.lostCapacity+3)/4)
+		limit = max(1, g.size()+g.lostCapacity)
 	}
 
 	limit += c.count(g, hasLeftIngress)
@@ -131,6 +131,54 @@ func (c *cluster) isLeftOfSurge(taken *instance) bool {
 	g := taken.group
 	isOld := func(i *instance) bool { return (i == taken || i.isServing()) && (i.isOutdated() || i.needsUpdate) }
 	return !taken.isControlPlane() && c.count(g, (*instance).countsAsCapacity) > g.size() && c.count(g, isOld) == 0
+}
+
+// isIdleSurge reports whether a worker has booted ahead for a rollout that stands still, and has never lost a pod of the application.
+func (c *cluster) isIdleSurge(i *instance) bool {
+	g := i.group
+	isSurge := (g.raised > 0 || g.endsSurge) && !i.launchedAt.Before(g.raisedAt)
+	standsStill := c.isAnyGroupHalted() || c.status.Operation.Halted || slices.ContainsFunc(c.operator.recentCommits(), (*commit).isStopped)
+	return c.operator.head().SlowStart && isSurge && standsStill && i.lostPodsAt.IsZero() && c.kube.podsOn(i) == 0
+}
+
+func (c *cluster) isAnyGroupHalted() bool {
+	return slices.ContainsFunc(c.groups, func(g *group) bool { return g.Tags[haltTag] != "" })
+}
+
+// sharesPace reports whether a group's drains are bounded by the cluster's budget, and not by the number of groups.
+func (c *cluster) sharesPace(g *group) bool {
+	want := c.operator.head()
+	return want.SlowStart && want.Annotations["parallel-groups"] == "" && !isControlPlane(g.name) && !isPool(g.name) && !c.isScalingDown(g)
+}
+
+// exceedsDrainBudget finds more than a quarter of the workers, or two zonal groups in different zones, that lose the application at once.
+func exceedsDrainBudget(c *cluster, from *instance) string {
+	if !c.sharesPace(from.group) || !c.isPaced(from.group) {
+		return ""
+	}
+
+	workers, draining := 0, 0
+	for _, g := range c.groups {
+		if c.sharesPace(g) {
+			workers += g.size() + g.lostCapacity
+		}
+	}
+
+	isZonal := func(i *instance) bool { return c.operator.head().Groups[i.group.name].OneZone }
+	for _, i := range c.instances {
+		if !c.sharesPace(i.group) || !c.isDraining(i, from) || i.lostPodsAt.Before(i.takenOutAt) {
+			continue
+		}
+
+		draining++
+		if i.Zone != from.Zone && isZonal(i) && isZonal(from) {
+			return fmt.Sprintf("Quorate drains %s and %s, in two zones, at once", i.name, from.name)
+		}
+	}
+	if draining > (workers+3)/4 {
+		return fmt.Sprintf("Quorate drains %d of %d workers at once", draining, workers)
+	}
+	return ""
 }
 
 // isRollingFreely reports whether a group has old nodes to drain, and nothing lets that wait.

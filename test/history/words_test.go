@@ -63,6 +63,9 @@ var traits = []trait{
 	{name: "service", percent: 25},
 	{name: "local-service", percent: 15},
 
+	// It comes last, because it replaces the sizes and the pace that other traits have set.
+	{name: "zonal", percent: 25, edit: splitByZone},
+
 	{name: "keys"}, // see [history.asRotation]
 
 	// These are drawn by [history.withKarpenter].
@@ -88,6 +91,15 @@ func leavePaceUnset(s *spec) {
 		g.Min = 5
 		g.Max = 8
 	})
+}
+
+// splitByZone gives the cluster the workers that kops create cluster makes: a group in each zone, and no pace.
+func splitByZone(s *spec) {
+	s.SlowStart = true
+	s.Surge, s.Unavailable = 1, 0
+	for _, name := range zonalGroups {
+		s.Groups[name] = newGroupSpec(2, 4)
+	}
 }
 
 func addExampleGroup(name string) func(*spec) {

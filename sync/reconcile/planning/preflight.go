@@ -6,7 +6,6 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -32,13 +31,12 @@ func (p Planner) runPreflight(ctx context.Context, planned *draft) (preflight.Fi
 	}
 
 	ofChanges, err := p.Preflight(ctx, preflight.Input{
-		Cluster:        planned.manifests.Name,
-		Region:         planned.manifests.Region,
-		Changes:        changes,
-		Want:           planned.Cluster.Topology,
-		Have:           planned.State,
-		SlowStarts:     listSlowStarts(planned.Planned),
-		ParallelGroups: planned.Plan.ParallelGroups,
+		Cluster:    planned.manifests.Name,
+		Region:     planned.manifests.Region,
+		Changes:    changes,
+		Want:       planned.Cluster.Topology,
+		Have:       planned.State,
+		SlowStarts: listSlowStarts(planned.Planned),
 	})
 	if err != nil {
 		return preflight.Findings{}, err
@@ -52,18 +50,19 @@ func (p Planner) runPreflight(ctx context.Context, planned *draft) (preflight.Fi
 	}, nil
 }
 
-// listSlowStarts returns the groups whose surge would grow beyond one instance, if there is room for that. It includes those that
+// listSlowStarts returns the groups whose surge would grow beyond one instance in all, if there is room for that. It includes those that
 // roll only once an addon has marked their nodes.
 func listSlowStarts(planned Planned) (groups []topology.Ref) {
+	workers := 0
 	for _, change := range planned.Plan.WithLaterRolls().Changes {
-		size := planned.State.SizeOf(change.Ref)
-		if want, isGroup := change.Want.(topology.AutoScalingGroup); isGroup {
-			size = max(size, want.Min)
-		}
-
-		if change.Effect == diff.Roll && planned.Cluster.Rolling[change.Ref].SlowStart && pace.SlowStartSurge(size, size, size) > 1 {
+		if want, _ := change.Want.(topology.AutoScalingGroup); change.Effect == diff.Roll && planned.Cluster.Rolling[change.Ref].SlowStart {
 			groups = append(groups, change.Ref)
+			workers += max(planned.State.SizeOf(change.Ref), want.Min)
 		}
+	}
+
+	if workers <= 1 {
+		return nil
 	}
 	return groups
 }

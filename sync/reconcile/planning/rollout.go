@@ -3,6 +3,7 @@ package planning
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -39,6 +40,7 @@ func describeRollout(planned Planned) render.Rollout {
 	// All times are in seconds from the start of the rollout.
 	stepEnds := map[topology.Ref]int{}
 	canaryEnds := map[topology.Role]int{}
+	shared := estimateSharedPace(planned)
 	for _, step := range planned.Steps {
 		elapsed := findStart(step, stepEnds)
 
@@ -62,12 +64,18 @@ func describeRollout(planned Planned) render.Rollout {
 				stage.Now = describeGateVerdict(planned.Plan, *seen, group.Ref())
 			}
 		}
+
+		forecast, isForecast := shared[group.Ref()]
+		if isForecast && stage.Pace != nil {
+			forecast.pace.Canary = stage.Pace.Canary
+			stage.Pace, stage.Seconds = &forecast.pace, forecast.seconds
+		}
 		out.Stages = append(out.Stages, stage)
 
-		// A group that rolls in parallel waits for the first group's first new node.
-		if canaryEnd, exists := canaryEnds[role]; exists {
+		// A group that rolls in parallel waits for the first group's first new node. The time of a shared pace includes that.
+		if canaryEnd, exists := canaryEnds[role]; exists && !planned.Plan.SharesPace(step.Change) {
 			elapsed = max(elapsed, canaryEnd)
-		} else {
+		} else if !exists {
 			canaryEnds[role] = elapsed + min(stage.SecondsPerInstance, stage.Seconds)
 		}
 
@@ -134,39 +142,88 @@ func describeStage(planned Planned, step order.Step, group topology.InstanceGrou
 		batches = stage.Pace.Batches
 	}
 	stage.Seconds = batches * stage.SecondsPerInstance
-
-	if room := planned.surgeRoom[group.Ref()]; room > 1 && stage.Pace != nil && stage.Pace.Surge > 0 {
-		estimateSlowStart(&stage, planned, group, room)
-	}
 	return stage
 }
 
-// estimateSlowStart replaces the pace and the time of a stage, which are those of one instance at a time.
-func estimateSlowStart(stage *render.Stage, planned Planned, group topology.InstanceGroup, room int) {
-	scalingGroup, _ := group.(topology.AutoScalingGroup)
-	size := max(planned.State.SizeOf(group.Ref()), scalingGroup.Min)
-	outdated := len(stage.Instances) + stage.Added
+// A sharedStage is the pace and the time of a group whose manifests set no pace.
+type sharedStage struct {
+	pace    render.Pace
+	seconds int
+}
 
-	estimated := render.Pace{Canary: stage.Pace.Canary, SlowStart: true}
-	for left := outdated; left > 0; estimated.Batches++ {
-		batch := min(left, pace.SlowStartSurge(size, max(0, size-left), room))
-		estimated.Surge = max(estimated.Surge, batch)
-		left -= batch
-	}
-	if estimated.Surge <= 1 {
-		return
+// estimateSharedPace returns those of each such group, unless it rolls alone and one instance at a time.
+func estimateSharedPace(planned Planned) map[topology.Ref]sharedStage {
+	// With quorate.dev/parallel-groups, each is estimated by itself.
+	var together []diff.Change
+	stages := map[topology.Ref]sharedStage{}
+	for _, step := range planned.Steps {
+		change := step.Change
+		switch {
+		case len(change.Old) == 0, len(change.Surplus()) > 0, !planned.Plan.SlowStarts[change.Ref]:
+			continue
+		case planned.Plan.SharesPace(change):
+			together = append(together, change)
+		default:
+			maps.Copy(stages, estimateTogether(planned, []diff.Change{change}))
+		}
 	}
 
-	// The workloads of the first node are on trial for longer than a batch takes.
-	trial := max(0, render.RoundToSeconds(pace.TrialTime)-stage.SecondsPerInstance)
-	stage.Seconds = estimated.Batches*stage.SecondsPerInstance + trial
+	maps.Copy(stages, estimateTogether(planned, together))
+	return stages
+}
 
-	template, _ := topology.Find[topology.LaunchTemplate](planned.Cluster.Topology, scalingGroup.LaunchTemplate)
-	estimated.HourlyCost = math.Ceil(float64(estimated.Surge)*planned.prices.Hourly[template.InstanceType]*100) / 100
-	if estimated.HourlyCost > 0 {
-		estimated.Currency = planned.prices.Currency
+// estimateTogether gives each of the groups the same time, and the peak and the cost of all.
+func estimateTogether(planned Planned, changes []diff.Change) map[topology.Ref]sharedStage {
+	if len(changes) == 0 {
+		return nil
 	}
-	stage.Pace = &estimated
+
+	each, _ := medianReadyDuration(planned.State.Instances, planned.Nodes, topology.Worker)
+	in := planned.Input(planned.Cluster)
+
+	var outlooks []pace.Outlook
+	for _, change := range changes {
+		group, _ := change.Want.(topology.AutoScalingGroup)
+		outlook := pace.Outlook{
+			Size: max(planned.State.SizeOf(change.Ref), group.Min),
+			Old:  len(slices.DeleteFunc(slices.Clone(change.Old), diff.OldInstance.IsInWarmPool)) + in.CountOutdatedGrowth(change.Ref),
+			Room: planned.surgeRoom[change.Ref],
+			Each: each,
+		}
+		if isBehindBalancers(group) {
+			outlook.Each += balancerOverhead
+			outlook.Deregistration = deregistrationDelay
+		}
+		outlooks = append(outlooks, outlook)
+	}
+
+	forecast := pace.Estimate(outlooks)
+	all := render.Pace{SlowStart: true, Groups: len(changes), Drains: forecast.Drains, Batches: forecast.Batches}
+	isPriced := true
+	for i, change := range changes {
+		group, _ := change.Want.(topology.AutoScalingGroup)
+		template, _ := topology.Find[topology.LaunchTemplate](planned.Cluster.Topology, group.LaunchTemplate)
+		price := planned.prices.Hourly[template.InstanceType]
+
+		all.Surge += forecast.Surges[i]
+		all.HourlyCost += float64(forecast.Surges[i]) * price
+		isPriced = isPriced && price > 0
+	}
+
+	// The sum of some prices would pass for that of all.
+	all.HourlyCost, all.Currency = math.Ceil(all.HourlyCost*100)/100, planned.prices.Currency
+	if !isPriced {
+		all.HourlyCost, all.Currency = 0, ""
+	}
+	if all.Surge <= 1 && len(changes) == 1 {
+		return nil
+	}
+
+	stages := map[topology.Ref]sharedStage{}
+	for _, change := range changes {
+		stages[change.Ref] = sharedStage{pace: all, seconds: render.RoundToSeconds(forecast.Took)}
+	}
+	return stages
 }
 
 // listZones returns the zones of an Auto Scaling group, or those in which a node pool has old instances.
@@ -208,6 +265,9 @@ const workerOverhead = 75 * time.Second
 // balancerOverhead is what a load balancer adds to each batch, with AWS's defaults for a target group: five health checks, 30 seconds
 // apart. The deregistration delay of 300 seconds passes while the next batch boots.
 const balancerOverhead = 150 * time.Second
+
+// deregistrationDelay is that default. At the cluster's pace it is paid once.
+const deregistrationDelay = 300 * time.Second
 
 // isBehindBalancers reports whether the manifests attach a group of workers to a load balancer. Those of Services are not known.
 func isBehindBalancers(group topology.InstanceGroup) bool {

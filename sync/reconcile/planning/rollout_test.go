@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
+	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/topology"
 	"github.com/quorate/quorate/test/framework/sketchtest"
 )
@@ -189,5 +190,25 @@ func TestQuorumMarginsFollowTheReplacementOrder(t *testing.T) {
 	}
 	if margins.source != "members as etcd answered at 12:00:00 UTC" {
 		t.Error(margins.source)
+	}
+}
+
+func TestThePlanShowsThePeakOfTheSurgeAndItsCost(t *testing.T) {
+	have, instances := exampleWithInstances(t, 12, func(int, *topology.Instance) {})
+	p := planAtNoon(t, rollNow, have, instances)
+	workers := p.Steps[len(p.Steps)-1].Change.Ref
+	p.prices = prices.Region{Currency: "USD", Hourly: map[string]float64{"t3.medium": 0.5}}
+	p.State.Facts.Desired = map[topology.Ref]int{workers: 12}
+
+	for room, want := range map[int]string{
+		100: "up to 12 extra instances for 6.00 USD an hour, and 3 drains at a time",
+		5:   "up to 5 extra instances for 2.50 USD an hour, and 3 drains at a time",
+		1:   "1 extra instance at a time, 12 batches, starting with a single instance",
+	} {
+		p.surgeRoom = map[topology.Ref]int{workers: room}
+		stages := describeRollout(p).Stages
+		if got := stages[len(stages)-1].Pace.String(); got != want {
+			t.Errorf("with room for %d, the pace is %q, want %q", room, got, want)
+		}
 	}
 }
