@@ -123,7 +123,7 @@ var (
 		parallelGroups: {
 			validate:    validateGroupCount,
 			valueDoc:    "a number: `\"3\"`",
-			description: "Sets how many worker groups are updated at once, after the first new node is healthy. Default: one, as in kops",
+			description: "Sets how many worker groups are updated at once, after the first new node is healthy. Default: all that set no pace together, and the others one at a time",
 		},
 		ignoreHealth: {
 			validate: validateHealthSubjects,

@@ -19,6 +19,8 @@ type Cluster struct {
 	Cohorts map[Kind]Cohort
 	// Sets has the StatefulSets, by workload.
 	Sets map[string]Set
+	// IsStuck is set if the drains may not go on soon, or a pod waits for a node. Only a node that is next may then be out of service.
+	IsStuck bool
 	// Check returns what the cluster's health, or the gate, holds against the cordon of a node, or against its first eviction.
 	Check func(id string, evicts bool) condition.Condition
 }
@@ -332,6 +334,10 @@ func (b *drainBudget) runAhead(queue []candidate) {
 	for _, node := range queue {
 		runsAhead := node.member.MayRunAhead && !node.HasLocalTarget && (node.Draining || node.Targets > 0)
 		isInBudget := (out < b.size || node.Idle) && (node.Draining || node.IsAttached)
+		if b.IsStuck {
+			runsAhead = false
+			isInBudget = isInBudget && !b.check(node).IsSet() && !b.Check(node.ID, true).IsSet()
+		}
 
 		switch {
 		case !runsAhead && !isInBudget && node.Draining:

@@ -319,6 +319,16 @@ func TestDeregistrationRunsAhead(t *testing.T) {
 			want: moves{Return: []string{"a1", "a2"}},
 		},
 		{
+			name: "and when the rollout is stuck", cluster: zonal(4, 1, 0),
+			edit: behindBalancer(func(c *Cluster) {
+				c.IsStuck = true
+				c.editMembers(runsAhead)
+				c.edit(evicting, "b1")
+				c.edit(ahead, "a1", "a2")
+			}),
+			want: moves{Return: []string{"a1", "a2"}},
+		},
+		{
 			name: "those beyond the budget do once the group may not run ahead", cluster: zonal(4, 0, 0),
 			edit: behindBalancer(func(c *Cluster) { c.onTrial(time.Minute, 3); c.edit(ahead, "a1", "a2", "a3", "a4") }),
 			want: moves{Return: []string{"a4"}},

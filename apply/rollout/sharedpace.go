@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/admission"
@@ -63,6 +64,13 @@ func (s *State) sharePace(in input.Cluster) map[topology.Ref]share {
 	kinds := seen.listKinds()
 	cluster := pace.Cluster{Now: in.At, Cohorts: seen.listCohorts(kinds)}
 	cluster.Sets = seen.listSets(kinds, cluster.Cohorts)
+
+	// A pod that fits on no new node needs the old ones.
+	lacksNode := func(each subject) bool {
+		workload, wasEvicted := strings.CutPrefix(each.id, evictedPrefix)
+		return wasEvicted && each.isFailing && seen.ledger.HasUnscheduledPod(workload)
+	}
+	cluster.IsStuck = in.Limits.Stalled || len(s.ListRegressions()) > 0 || seen.subjects.has(lacksNode)
 
 	for _, remove := range removals {
 		member := s.describeMember(in, remove)
@@ -126,7 +134,7 @@ func (s *State) describeMember(in input.Cluster, remove action.RemoveWorkers) pa
 
 	// drain-force-after counts from the cordon. The gate does not guard a load balancer in ignore-health.
 	isGuarded := len(seen.workers.Balancers) == len(in.Balancers)
-	member.MayRunAhead = hasLastingNode && isGuarded && in.Rolling[ref].ForceAfter == 0 && !in.Limits.Stalled
+	member.MayRunAhead = hasLastingNode && isGuarded && in.Rolling[ref].ForceAfter == 0
 	return member
 }
 
@@ -155,13 +163,15 @@ func waitAmongShared(in input.Cluster, step order.Step, turn Turn) Turn {
 		return turn
 	}
 
-	first := in.Steps[slices.IndexFunc(in.Steps, func(other order.Step) bool {
-		return other.Change.Ref == step.Change.Ref || (in.Plan.SharesPace(other.Change) && len(other.Change.Old) > 0 && !other.Skipped)
-	})]
-	if first.Change.Ref == step.Change.Ref {
-		return turn
+	for _, other := range in.Steps {
+		if other.Change.Ref == step.Change.Ref {
+			break
+		}
+		if in.Plan.SharesPace(other.Change) && len(other.Change.Old) > 0 && !other.Skipped {
+			return turnBehind(other.Change.Ref)
+		}
 	}
-	return turnBehind(first.Change.Ref)
+	return turn
 }
 
 // GiveBackIdle returns the removals of the successors that have booted ahead for a rollout which now stands still. A pause or a halt can

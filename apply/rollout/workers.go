@@ -112,12 +112,12 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 	})
 
 	// A node that has left its load balancers ahead of its drain may evict only when the cluster's pace says so.
-	if !isShared && group.Settings.SlowStart && remove.Reason == action.ForRollout && s.IsTracking() && len(batch.Continue) > 1 {
-		batch.Held = slices.DeleteFunc(slices.Clone(batch.Continue), func(id string) bool {
-			return s.seen.isEvicting(id) || !s.seen.node(id).Ready
-		})
-		batch.Return = append(batch.Return, batch.Held...)
-		batch.Wait = condition.First(batch.Wait, condition.Of(condition.DrainsInProgress))
+	if !isShared && group.Settings.SlowStart && remove.Reason == action.ForRollout {
+		isUnderWay := func(id string) bool { return s.seen.isEvicting(id) || !s.seen.node(id).Ready }
+		if ahead := slices.DeleteFunc(slices.Clone(batch.Continue), isUnderWay); len(ahead) > 1 {
+			batch.Held, batch.Return = ahead, append(batch.Return, ahead...)
+			batch.Wait = condition.First(batch.Wait, condition.Of(condition.DrainsInProgress))
+		}
 	}
 
 	for other, part := range s.shares {
