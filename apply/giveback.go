@@ -10,11 +10,12 @@ import (
 )
 
 // giveBackIdle ends the successors that a halt, a pause or a closed window has left without work.
-func (e *executor) giveBackIdle(ctx context.Context) (repairs []Repair) {
+func (e *executor) giveBackIdle(ctx context.Context, isHalted bool) (repairs []Repair) {
 	ctx, cancel := detach(ctx)
 	defer cancel()
 
-	for _, remove := range ask(e.recorder, func(s *rollout.State) []action.RemoveWorkers { return s.GiveBackIdle(e.in.Cluster) }) {
+	removals := ask(e.recorder, func(s *rollout.State) []action.RemoveWorkers { return s.GiveBackIdle(e.in.Cluster, isHalted) })
+	for _, remove := range removals {
 		ref := remove.Group.Ref()
 		reason := condition.Of(condition.SurgeGivenBack, "group", ref, "instances", printable.Count(len(remove.Instances), "idle instance"))
 

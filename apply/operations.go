@@ -78,7 +78,7 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 	report.NotReady = plan.listPendingInstances(ctx, report)
 	report = e.finishRollout(ctx, report)
 
-	report.Repairs = append(report.Repairs, e.giveBackIdle(ctx)...)
+	report.Repairs = append(report.Repairs, e.giveBackIdle(ctx, report.Halted())...)
 
 	// A step that failed may have left its node cordoned.
 	if err := plan.releaseNodes(ctx, report); err != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/revision"
@@ -333,10 +332,12 @@ func (p *Progress) observeDrains(in Input) (moved bool) {
 
 	awaitsTurn := map[string]bool{}
 	for _, instance := range in.Instances {
-		isDeregistering := func(balancer actual.Balancer) bool {
-			return !balancer.IsOfService() && balancer.Targets[instance.ID].IsDraining()
+		awaitsTurn[instance.ID] = in.Rolling[instance.Owner()].SlowStart
+		for _, balancer := range in.Balancers {
+			if !balancer.IsOfService() && balancer.Targets[instance.ID].IsDraining() {
+				awaitsTurn[instance.ID] = false
+			}
 		}
-		awaitsTurn[instance.ID] = in.Rolling[instance.Owner()].SlowStart && !slices.ContainsFunc(in.Balancers, isDeregistering)
 	}
 
 	previous := p.Drains

@@ -66,11 +66,11 @@ func (s *State) sharePace(in input.Cluster) map[topology.Ref]share {
 	cluster.Sets = seen.listSets(kinds, cluster.Cohorts)
 
 	// A pod that fits on no new node needs the old ones.
-	lacksNode := func(each subject) bool {
+	needsOldNodes := func(each subject) bool {
 		workload, wasEvicted := strings.CutPrefix(each.id, evictedPrefix)
-		return wasEvicted && each.isFailing && seen.ledger.HasUnscheduledPod(workload)
+		return (each.isOverdue && !isInstance(each.id)) || (wasEvicted && each.isFailing && seen.ledger.HasUnscheduledPod(workload))
 	}
-	cluster.IsStuck = in.Limits.Stalled || len(s.ListRegressions()) > 0 || seen.subjects.has(lacksNode)
+	cluster.IsStuck = in.Limits.Stalled || seen.subjects.has(needsOldNodes)
 
 	for _, remove := range removals {
 		member := s.describeMember(in, remove)
@@ -175,12 +175,11 @@ func waitAmongShared(in input.Cluster, step order.Step, turn Turn) Turn {
 }
 
 // GiveBackIdle returns the removals of the successors that have booted ahead for a rollout which now stands still. A pause or a halt can
-// last for days, and the cluster may be twice its size.
-func (s *State) GiveBackIdle(in input.Cluster) (removals []action.RemoveWorkers) {
+// last for days, and the cluster may be twice its size. isHalted is set for a halt of any kind.
+func (s *State) GiveBackIdle(in input.Cluster, isHalted bool) (removals []action.RemoveWorkers) {
 	// A reconcile without a plan may be a passing error, and a lost record gives nothing up.
-	isHalted := slices.ContainsFunc(in.ListHalted(), func(group topology.Ref) bool { return in.MarksOf(group).IsHalted })
 	isHeld := in.Paused.IsSet() && in.HasUsablePlan()
-	if !s.IsTracking() || (!isHalted && !isHeld && len(s.ListRegressions()) == 0) {
+	if !s.IsTracking() || (!isHalted && !isHeld) {
 		return nil
 	}
 
@@ -190,6 +189,12 @@ func (s *State) GiveBackIdle(in input.Cluster) (removals []action.RemoveWorkers)
 		marks := in.MarksOf(ref)
 		hasOtherRemoval := (marks.IsHalted && !marks.Halt.KeepsNodes) || (in.Mode.AppliesPlan() && len(in.Validations[ref].Superseded) > 0)
 		if !in.Rolling[ref].SlowStart || in.CountSurge(ref) == 0 || hasOtherRemoval || !in.Statuses[ref].LostAt.IsZero() {
+			continue
+		}
+
+		// A group that the halt lets go on would launch them again.
+		roll := removeOld(in.Plan.Change(ref), group, nil, in.Admit(admission.TakeOut, ref))
+		if !isHeld && !s.checkSurge(in, roll).IsSet() {
 			continue
 		}
 

@@ -161,7 +161,7 @@ var importRules = map[string]importRule{
 			"apply/creation", "apply/disruption", "apply/etcd", "apply/input", "apply/node", "apply/order", "apply/pace", "apply/quorum",
 			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/rotation", "apply/stop", "apply/teardown", "diff", "diff/addons",
 			"diff/membership", "internal/awsapi", "internal/awscall", "internal/condition", "internal/etcdclient", "internal/etcdstatus",
-			"internal/groupstatus", "internal/keysample", "internal/kopskeyset", "internal/lists", "internal/netutil", "internal/printable", "internal/topology",
+			"internal/groupstatus", "internal/keysample", "internal/kopskeyset", "internal/netutil", "internal/printable", "internal/topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},

@@ -297,7 +297,7 @@ var rolloutPromises = []promise{
 		name:  "a single node goes first",
 		rule:  "canary",
 		needs: `(no-surge|fast-roll) with=wide .*` + rollsWorkers,
-		edits: []edit{{"apply/pace/next.go", "case state.canaryReady:", "case state.canaryReady || MISSING:"}},
+		edits: []edit{{"apply/pace/next.go", "case s.canaryReady:", "case s.canaryReady || MISSING:"}},
 	},
 	{
 		name:  "the control plane goes before the workers",
