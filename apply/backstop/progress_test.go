@@ -76,3 +76,27 @@ func TestProgressMovesTheDeadline(t *testing.T) {
 		})
 	}
 }
+
+func TestTheTimeOfADrainThatRunsAheadBeginsWithItsFirstEviction(t *testing.T) {
+	for name, tc := range map[string]struct {
+		sharesPace  bool
+		podsToEvict []string
+		want        time.Duration
+	}{
+		"it waits for its turn": {sharesPace: true, want: time.Hour},
+		"it has begun to evict": {sharesPace: true, podsToEvict: []string{"web"}},
+		"its group sets a pace": {},
+	} {
+		var in Input
+		in.At = noon.Add(time.Hour)
+		in.Instances = []topology.Instance{{ID: "a", Group: nodes}}
+		in.Rolling = map[topology.Ref]topology.RollingUpdate{nodes: {SlowStart: tc.sharesPace}}
+		in.Kubernetes.Nodes.ByInstance = map[string]kube.Node{"a": {Name: "a", Ready: true, Draining: noon, PodsToEvict: tc.podsToEvict}}
+
+		var progress Progress
+		progress.observeDrains(in)
+		if got := progress.listDrainAdvances()["a"]; got != tc.want {
+			t.Errorf("%s: its time begins %s after the cordon, want %s", name, got, tc.want)
+		}
+	}
+}

@@ -528,3 +528,13 @@ func TestAWorkerServesWhileItsDrainIsStuck(t *testing.T) {
 		{name: "or once an operator has deleted the pod", worker: drainingFor(stalled, kubeclient.Progress{}), targets: registered, want: Restart},
 	})
 }
+
+func TestAWorkerThatIsHeldOnlyLeavesItsLoadBalancers(t *testing.T) {
+	hold := func(w *Worker) { w.Held = waitFor(condition.DrainsInProgress) }
+
+	runWorkerCases(t, []workerCase{
+		{name: "it is cordoned", worker: servingWorker(), change: hold, want: Cordon},
+		{name: "and deregistered", worker: cordonedFor(time.Second), targets: groupTarget(actual.TargetHealthy), change: hold, want: Deregister},
+		{name: "and keeps its pods", worker: cordonedFor(10 * time.Minute), change: hold, wantWait: condition.DrainsInProgress},
+	})
+}

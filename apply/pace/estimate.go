@@ -1,6 +1,9 @@
 package pace
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // A Forecast is what [Share] is expected to do with some groups.
 type Forecast struct {
@@ -52,11 +55,11 @@ func Estimate(groups []Outlook) (forecast Forecast) {
 	forecast.Batches = 1 + divideUp(rest, min(forecast.Drains, max(1, surge)))
 	byBoots := time.Duration(1+divideUp(rest, max(1, surge))) * (boot + drainTime)
 
-	// Each of the first rounds brings workloads that have not moved before, so each waits for a trial.
-	const roundsOnTrial = 2
+	// A round waits for a trial if the one before it has brought a workload that had not moved yet. The larger the cluster, the longer
+	// that lasts: in make bench ONLY=large, about one round more for four times the workers.
 	rounds := divideUp(old, trialLimit(size, true)) - 1
-	trials := min(rounds, roundsOnTrial)
-	byTrials := 2*boot + time.Duration(trials)*TrialTime + time.Duration(1+rounds-trials)*drainTime
+	trials := min(float64(rounds), math.Log2(float64(max(1, size)))/2)
+	byTrials := 2*boot + time.Duration(1+rounds)*drainTime + time.Duration(trials*float64(TrialTime-drainTime))
 
 	forecast.Took = byBoots + deregistration
 	if rounds > 0 {
