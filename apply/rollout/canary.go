@@ -186,6 +186,14 @@ func (p *CanaryStatus) checkCanary(a *assessment, group trackedGroup, id string,
 	if canary == nil {
 		first := slices.IndexFunc(plan.groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == group.Role })
 
+		// Say a commit arrives while a later group has all the room for extra instances. An earlier one could never launch its canary.
+		holdsRoom := func(other trackedGroup) bool {
+			return other.ReplacesInstances && a.in.Rolling[other.Ref].SlowStart && a.in.CountSurge(other.Ref) > 0
+		}
+		if holder := slices.IndexFunc(plan.groups, holdsRoom); holder >= 0 && a.in.Plan.SharesPace(a.in.Plan.Change(group.Ref)) {
+			first = holder
+		}
+
 		// The control plane is replaced one node at a time anyway, in an order that can change.
 		if group.Role == topology.ControlPlane || first < 0 || plan.groups[first].Ref == group.Ref {
 			return condition.Condition{}

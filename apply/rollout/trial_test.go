@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
+	"github.com/quorate/quorate/internal/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/topology"
 )
@@ -83,4 +85,17 @@ func TestAMemberOfAStatefulSetIsAtRiskUntilItsTrialIsOver(t *testing.T) {
 			t.Errorf("after %d minutes, the set is %+v, want %d of 3 at risk", minute+1, got, want)
 		}
 	}
+}
+
+func TestTheGroupThatHasTheSurgeGoesFirst(t *testing.T) {
+	r := newRollout(t)
+	r.in.Rolling = map[topology.Ref]topology.RollingUpdate{groupA: {SlowStart: true}, groupB: {SlowStart: true}}
+	r.in.Plan.SlowStarts = map[topology.Ref]bool{groupA: true, groupB: true}
+	r.in.Plan.Changes = []diff.Change{{Ref: groupA, Effect: diff.Roll}, {Ref: groupB, Effect: diff.Roll}}
+	r.in.Facts.Desired = map[topology.Ref]int{groupB: 3}
+	r.in.Facts.Marks = map[topology.Ref]groupstatus.Marks{groupB: {Surge: groupstatus.Surge{Size: 2, Count: 1, Max: 3}}}
+	r.reconcile(1)
+
+	r.wantWait(groupA, "i-a1", condition.CanaryFirst)
+	r.wantWait(groupB, "i-b1", "")
 }
