@@ -330,10 +330,14 @@ func (b *drainBudget) chooseNext(queue []candidate) (best int) {
 func (b *drainBudget) runAhead(queue []candidate) {
 	slices.SortStableFunc(queue, func(a, b candidate) int { return cmp.Compare(boolToInt(b.Draining), boolToInt(a.Draining)) })
 
-	out := b.used
+	// A node that has left does not return for a drain that began later. Each would begin its deregistration again and again.
+	waiting := 0
 	for _, node := range queue {
 		runsAhead := node.member.MayRunAhead && !node.HasLocalTarget && (node.Draining || node.Targets > 0)
-		isInBudget := (out < b.size || node.Idle) && (node.Draining || node.IsAttached)
+		isInBudget := node.IsAttached && (b.used+waiting < b.size || node.Idle)
+		if node.Draining {
+			isInBudget = waiting < b.size || node.Idle
+		}
 		if b.IsStuck {
 			runsAhead = false
 			isInBudget = isInBudget && !b.check(node).IsSet() && !b.Check(node.ID, true).IsSet()
@@ -355,6 +359,6 @@ func (b *drainBudget) runAhead(queue []candidate) {
 		}
 
 		node.hold(condition.Condition{})
-		out += boolToInt(!runsAhead && !node.Idle)
+		waiting += boolToInt(!runsAhead && !node.Idle)
 	}
 }

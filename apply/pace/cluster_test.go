@@ -297,6 +297,11 @@ func TestDeregistrationRunsAhead(t *testing.T) {
 			want: moves{Evict: []string{"a1", "a2", "a3"}},
 		},
 		{
+			name: "a later drain does not bring a node back", cluster: zonal(1, 4, 0),
+			edit: func(c *Cluster) { c.edit(func(inst *Instance) { ahead(inst); inst.Deregistering = true }, "a1") },
+			want: moves{Evict: []string{"b1", "b2", "b3"}},
+		},
+		{
 			name: "and wait for the connections", cluster: zonal(1, 0, 0),
 			edit: behindBalancer(func(c *Cluster) { c.edit(func(inst *Instance) { ahead(inst); inst.Deregistering = true }, "a1") }),
 		},

@@ -44,7 +44,7 @@ type Instance struct {
 	Idle, Failing bool
 	// Evicting is true once its drain has got as far as its pods. NeedsTrial is true if those move to nodes that may harm them.
 	Evicting, NeedsTrial bool
-	// IsAttached is true if it is healthy in a load balancer of its group. HasLocalTarget is true if it serves a load balancer only
+	// IsAttached is true if it is registered with a load balancer of its group. HasLocalTarget is true if it serves a load balancer only
 	// through its own pods, so that no successor stands in for it until they have moved.
 	IsAttached, HasLocalTarget bool
 }

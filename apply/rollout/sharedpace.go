@@ -121,7 +121,8 @@ func (s *State) describeMember(in input.Cluster, remove action.RemoveWorkers) pa
 			instance.Pods[pod.Workload]++
 		}
 		for _, balancer := range in.Balancers {
-			instance.IsAttached = instance.IsAttached || (!balancer.IsOfService() && balancer.CountHealthy(instance.ID) > 0)
+			_, isTarget := balancer.Targets[instance.ID]
+			instance.IsAttached = instance.IsAttached || (isTarget && !balancer.IsOfService() && !balancer.TargetsPods)
 		}
 		for _, balancer := range seen.workers.Balancers {
 			isLocal := balancer.FollowsPods() && (balancer.Hosts[instance.ID] || balancer.CountHealthy(instance.ID) > 0)

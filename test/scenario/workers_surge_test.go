@@ -213,8 +213,9 @@ func TestARolloutNamesTheCordonedNewNodeThatItWaitsFor(t *testing.T) {
 		n.runWorkloads()
 		old := n.nodes()
 
+		// At the cluster's pace, other successors would stand in for it.
 		var fresh string
-		n.commitManifest(largerFullGroup, "larger")
+		n.commitManifest(withWorkerSpec(largerFullGroup, "rollingUpdate: {maxSurge: 1}"), "larger")
 		n.until("a new node has joined", time.Hour, func() bool {
 			for id, node := range n.nodes() {
 				if old[id].Name == "" {
