@@ -38,7 +38,7 @@ type Worker struct {
 	// IsDeregistered is set if a load balancer of its group does not have it.
 	IsDeregistered bool
 
-	// Held is why it only leaves its load balancers for now, and keeps its pods.
+	// Held is why it only leaves its load balancers for now. It loses no pod, and does not end.
 	Held condition.Condition
 	// Unreplaced is set if the group launches no successor for it. Surplus is also set if that is because the group shrinks.
 	Unreplaced, Surplus bool
@@ -117,6 +117,8 @@ func (w Worker) Next() Decision {
 		return Decision{Verb: Deregister}
 	case !w.Node.IsEmpty():
 		return w.nextToDrain()
+	case w.Held.IsSet():
+		return Decision{Wait: w.Held}
 	}
 	return w.nextToTerminate()
 }

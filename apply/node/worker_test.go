@@ -535,6 +535,7 @@ func TestAWorkerThatIsHeldOnlyLeavesItsLoadBalancers(t *testing.T) {
 	runWorkerCases(t, []workerCase{
 		{name: "it is cordoned", worker: servingWorker(), change: hold, want: Cordon},
 		{name: "and deregistered", worker: cordonedFor(time.Second), targets: groupTarget(actual.TargetHealthy), change: hold, want: Deregister},
+		{name: "it does not end", worker: emptyFor(time.Hour), change: hold, wantWait: condition.DrainsInProgress},
 		{name: "and keeps its pods", worker: cordonedFor(10 * time.Minute), change: hold, wantWait: condition.DrainsInProgress},
 	})
 }

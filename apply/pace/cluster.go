@@ -106,6 +106,15 @@ type candidate struct {
 	perZone map[string]int
 }
 
+// countBehind returns how many fewer members its zone has than the group's largest. A group in several zones gives up nodes in that one
+// first, so that Auto Scaling finds nothing to balance.
+func (c candidate) countBehind() (behind int) {
+	for _, size := range c.perZone {
+		behind = max(behind, size-c.perZone[c.Zone])
+	}
+	return behind
+}
+
 // hold notes that the node evicts nothing for now, and why.
 func (c candidate) hold(why condition.Condition) {
 	c.batch.Held = append(c.batch.Held, c.ID)
@@ -298,10 +307,7 @@ func (b *drainBudget) chooseNext(queue []candidate) (best int) {
 			ranks[i].batch = min(inZone[node.member.Zone], b.size, b.trials[allKinds].left, b.trials[node.member.Kind].left)
 		}
 
-		// A group in several zones gives up nodes in its largest, so that Auto Scaling finds nothing to balance.
-		for _, size := range node.perZone {
-			ranks[i].behind = max(ranks[i].behind, size-node.perZone[node.Zone])
-		}
+		ranks[i].behind = node.countBehind()
 		for workload := range node.Pods {
 			_, hasMoved := b.Cohorts[node.member.Kind].FirstMoved[workload]
 			ranks[i].untried += boolToInt(node.NeedsTrial && !hasMoved && !b.tried[workload])
@@ -328,11 +334,18 @@ func (b *drainBudget) chooseNext(queue []candidate) (best int) {
 // Say the ingress dies after four minutes on the new nodes. If all old ones had left by then, nothing would serve. So until a group may
 // run ahead, the nodes that are out of service count against the budget.
 func (b *drainBudget) runAhead(queue []candidate) {
-	slices.SortStableFunc(queue, func(a, b candidate) int { return cmp.Compare(boolToInt(b.Draining), boolToInt(a.Draining)) })
-
 	// A node that has left does not return for a drain that began later. Each would begin its deregistration again and again.
 	waiting := 0
-	for _, node := range queue {
+	for len(queue) > 0 {
+		node := slices.MinFunc(queue, func(a, b candidate) int {
+			return cmp.Or(
+				cmp.Compare(boolToInt(b.Draining), boolToInt(a.Draining)),
+				compareDrainOrder(a.Instance, b.Instance),
+				cmp.Compare(a.countBehind(), b.countBehind()),
+			)
+		})
+		queue = slices.DeleteFunc(queue, func(other candidate) bool { return other.ID == node.ID })
+
 		runsAhead := node.member.MayRunAhead && !node.HasLocalTarget && (node.Draining || node.Targets > 0)
 		isInBudget := node.IsAttached && (b.used+waiting < b.size || node.Idle)
 		if node.Draining {
@@ -359,6 +372,7 @@ func (b *drainBudget) runAhead(queue []candidate) {
 		}
 
 		node.hold(condition.Condition{})
+		node.perZone[node.Zone] -= boolToInt(node.isMember())
 		waiting += boolToInt(!runsAhead && !node.Idle)
 	}
 }

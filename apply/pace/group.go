@@ -55,6 +55,9 @@ func (inst Instance) costsService() bool { return inst.Ready && !inst.Empty && !
 // isValidated reports whether the instance is Ready, and has been so for long enough.
 func (inst Instance) isValidated() bool { return inst.Ready && !inst.Validating }
 
+// hasMadeRoom reports whether the instance is empty, and has left its group so that its successor could launch.
+func (inst Instance) hasMadeRoom() bool { return inst.Empty && inst.Detached }
+
 // isMember reports whether Auto Scaling counts the instance towards the group's desired capacity.
 func (inst Instance) isMember() bool { return !inst.Detached && !inst.Leaving }
 

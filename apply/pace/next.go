@@ -16,7 +16,7 @@ type Batch struct {
 	Start, Continue []string
 	// Return has those of Continue that return to service. MayPostpone has those that do so if their drain is blocked.
 	Return, MayPostpone []string
-	// Held has those of Start and Continue that only leave their load balancers for now, and keep their pods.
+	// Held has those of Start and Continue that only leave their load balancers for now. They lose no pod, and do not end.
 	Held []string
 	// Wait is the reason why the group cannot proceed further yet.
 	Wait condition.Condition
@@ -91,7 +91,7 @@ func (s groupState) isCanaryInFlight() bool {
 		return true
 	}
 	return slices.ContainsFunc(s.Instances, func(inst Instance) bool {
-		return !inst.Leaving && (inst.Draining || !inst.Old)
+		return !inst.Leaving && ((inst.Draining && !inst.hasMadeRoom()) || !inst.Old)
 	})
 }
 
@@ -131,7 +131,7 @@ func (s groupState) continueDrains() (batch Batch) {
 	// the others are empty: they can still take pods, and their successors may never boot.
 	canary := ""
 	for _, inst := range s.old {
-		if inst.Draining && inst.isValidated() && (canary == "" || inst.Empty) {
+		if inst.Draining && inst.isValidated() && !inst.hasMadeRoom() && (canary == "" || inst.Empty) {
 			canary = inst.ID
 		}
 	}
@@ -146,7 +146,13 @@ func (s groupState) continueDrains() (batch Batch) {
 			continue
 		}
 
-		if !s.canaryReady && inst.ID != canary {
+		// One whose successor has launched already only waits. Back in service, it would exceed the surge.
+		switch {
+		case s.canaryReady, inst.ID == canary:
+		case inst.hasMadeRoom():
+			batch.Held = append(batch.Held, inst.ID)
+			batch.Wait = condition.Of(condition.CanaryFirst)
+		default:
 			batch.Return = append(batch.Return, inst.ID)
 		}
 		if mayTryOthers && !inst.Cordoned && !inst.Empty {

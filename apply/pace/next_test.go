@@ -359,6 +359,13 @@ func TestWhichDrainsContinue(t *testing.T) {
 			wantWait:  condition.CanaryFirst,
 		},
 		{
+			name:      "one that has made room only waits, and a canary launches",
+			group:     Group{Desired: 1, Settings: maxSurge(1)},
+			instances: []Instance{old("a1").empty().detached(), old("a2")},
+			want:      Batch{Surge: 1, Continue: []string{"a1"}, Held: []string{"a1"}},
+			wantWait:  condition.CanaryFirst,
+		},
+		{
 			name:      "a drain may make way for an instance that has not been tried",
 			group:     raised(2),
 			instances: []Instance{old("a1").draining(), old("b1"), fresh("c1")},
