@@ -330,6 +330,16 @@ func (p *Progress) observeDrains(in Input) (moved bool) {
 		}
 	}
 
+	awaitsTurn := map[string]bool{}
+	for _, instance := range in.Instances {
+		awaitsTurn[instance.ID] = in.Rolling[instance.Owner()].SlowStart
+		for _, balancer := range in.Balancers {
+			if !balancer.IsOfService() && balancer.Targets[instance.ID].IsDraining() {
+				awaitsTurn[instance.ID] = false
+			}
+		}
+	}
+
 	previous := p.Drains
 	p.Drains = nil
 	for id, node := range in.Kubernetes.Nodes.ByInstance {
@@ -344,6 +354,11 @@ func (p *Progress) observeDrains(in Input) (moved bool) {
 		if pods[node.Name] < drain.Pods {
 			drain = Drain{Pods: pods[node.Name], After: in.At.Sub(node.Draining)}
 			moved = true
+		}
+
+		// A node that has left its load balancers ahead of its turn does not stand still. Its time begins with its first eviction.
+		if node.PodsToEvict == nil && awaitsTurn[id] {
+			drain.After = in.At.Sub(node.Draining)
 		}
 		setEntry(&p.Drains, id, drain)
 	}
