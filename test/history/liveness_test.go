@@ -167,7 +167,7 @@ func describeUnrest(c *cluster) string {
 
 	for _, node := range c.kube.Nodes() {
 		for _, taint := range node.Spec.Taints {
-			if !strings.HasPrefix(taint.Key, "node-role.kubernetes.io/") {
+			if !strings.HasPrefix(taint.Key, "node-role.kubernetes.io/") && taint.ToString() != dedicatedTaint {
 				return c.instance(node.Name).name + " has the taint " + taint.Key
 			}
 		}
