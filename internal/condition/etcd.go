@@ -18,8 +18,9 @@ var (
 		actor:  Operator,
 		text:   "etcd {etcd} is full (NOSPACE), so new nodes could not be checked through Kubernetes: {do}",
 		remedy: "give Quorate a route to etcd (--proxy), or delete Kubernetes objects to free space",
-		explanation: "A larger quota needs new control-plane nodes, and Quorate must check the etcd members of each. It normally reaches " +
-			"them by port forwarding through Kubernetes. But a new node cannot register while etcd is full, so Quorate needs another route.",
+		explanation: "etcd is full, and a commit raises its quota. That takes new control-plane nodes, and Quorate checks etcd on each " +
+			"before it replaces the next. It normally reaches etcd through the Kubernetes API, but a new node cannot register there while etcd " +
+			"is full. So Quorate needs a direct connection to etcd, or you must free some space first.",
 	})
 
 	EtcdNearQuota = CodeEtcdFull.define("EtcdNearQuota", message{

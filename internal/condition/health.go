@@ -184,9 +184,9 @@ var (
 		text:          "{group} cannot add a node: {count} instances in a row were removed before they joined",
 		remedy:        "{first}revert or fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
 		forwardRemedy: "{first}fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
-		explanation: "The group's new instances do not register with Kubernetes, and an autoscaler removes them again. So the group can " +
-			"look complete although it cannot grow. The message ends when a new node joins. It also ends when the group gets another launch " +
-			"template or a maxSize of 0, or is deleted.",
+		explanation: "An autoscaler has added instances to the group, none has registered with Kubernetes, and it has removed them again. " +
+			"The group has its usual size, but would fail to grow under load. The message ends when a new node joins. It also ends when the " +
+			"group gets another launch template or a maxSize of 0, or is deleted.",
 	})
 )
 

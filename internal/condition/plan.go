@@ -40,8 +40,10 @@ var (
 		text:  "the API uses a network load balancer, and kops has deprecated Classic ones; {do}",
 		remedy: "keep api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete the network " +
 			"load balancer by hand)",
-		goal:        "if you need a Classic load balancer, create a second cluster",
-		explanation: "A cluster cannot migrate back to a Classic load balancer.",
+		goal: "if you need a Classic load balancer, create a second cluster",
+		explanation: "The API has a network load balancer, and the manifest asks for a Classic one. kops can move a cluster from Classic " +
+			"to Network, but not back. If you are undoing such a move, and the API's DNS record still points to the Classic load balancer, " +
+			"delete the new one in AWS.",
 	})
 
 	ClassicImmutable = CodeChangeForbidden.define("ClassicImmutable", message{
@@ -377,8 +379,9 @@ var (
 		actor:  Author,
 		text:   "Karpenter is switched off, but its deleted group {group} still has nodes; {do}",
 		remedy: "keep Karpenter on until they are gone",
-		explanation: "The change removes Karpenter's addon while Karpenter still has nodes, so nothing would drain or terminate them. " +
-			"Remove the groups first, and Quorate drains their nodes. If you have written a NodePool yourself, delete it yourself.",
+		explanation: "One change removes a Karpenter group and switches Karpenter off. The group's nodes would keep running, because only " +
+			"Karpenter terminates them. Use two commits: remove the group first, and switch Karpenter off once its nodes are gone. If you have " +
+			"written a NodePool yourself, delete that too.",
 	})
 
 	ReplacedWhileInUse = CodeChangeNeedsSteps.define("ReplacedWhileInUse", message{
@@ -694,9 +697,10 @@ var (
 	})
 
 	DeletionTakenBack = CodeChangeExplained.define("DeletionTakenBack", message{
-		actor:       Service,
-		text:        "the cluster's deletion was cancelled: the existing volume is reused",
-		explanation: "No etcd data is lost.",
+		actor: Service,
+		text:  "the cluster's deletion was cancelled: the existing volume is reused",
+		explanation: "A commit has asked for the deletion of the cluster, and a later one has taken that back. This etcd volume had not " +
+			"been deleted yet, so the cluster gets it again, with its data.",
 	})
 
 	LoadBalancerDetached = CodeChangeExplained.define("LoadBalancerDetached", message{

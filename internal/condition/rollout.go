@@ -196,8 +196,8 @@ var (
 		actor:  Author,
 		text:   "its change waits until {server} has {what}, but that group is held; {do}",
 		remedy: "remove drainAndTerminate: false from the control plane",
-		explanation: "A worker must not be newer than an API server, so this worker group waits for the control plane. But the control " +
-			"plane has drainAndTerminate: false, so its nodes are not being replaced.",
+		explanation: "The change upgrades this group of workers. Kubernetes does not allow a worker to be newer than an API server, so the " +
+			"control plane must be upgraded first. Its nodes are kept as they are, because it has drainAndTerminate: false.",
 	})
 )
 
@@ -700,8 +700,8 @@ var (
 	VolumeDetached = CodeControlPlaneRecovers.define("VolumeDetached", message{
 		actor: Service,
 		text:  "{attachment}: it is detached{how}, because the new instance {instance} needs it",
-		explanation: "AWS usually detaches a terminated instance's volumes within a minute. This one is still attached, so Quorate " +
-			"detaches it.",
+		explanation: "A new control-plane node needs the etcd volume of the one that it replaces. AWS usually detaches that within a minute " +
+			"of the termination. It has not done so here, so Quorate does.",
 	})
 
 	VolumeDetaching = CodeControlPlaneRecovers.define("VolumeDetaching", message{
