@@ -188,7 +188,7 @@ func (p *CanaryStatus) checkCanary(a *assessment, group trackedGroup, id string,
 
 		// Say a commit arrives while a later group has all the room for extra instances. An earlier one could never launch its canary.
 		holdsRoom := func(other trackedGroup) bool {
-			return other.ReplacesInstances && a.in.Rolling[other.Ref].SlowStart && a.in.CountSurge(other.Ref) > 0
+			return other.ReplacesInstances && a.in.Plan.SharesPace(a.in.Plan.Change(other.Ref)) && a.in.CountSurge(other.Ref) > 0
 		}
 		if holder := slices.IndexFunc(plan.groups, holdsRoom); holder >= 0 && a.in.Plan.SharesPace(a.in.Plan.Change(group.Ref)) {
 			first = holder

@@ -13,7 +13,7 @@ import (
 type TrialRecord struct {
 	// FirstMoved has, by evicted workload, the creation time of its first pod on the new nodes.
 	FirstMoved map[string]time.Time `json:"firstMoved,omitempty"`
-	// Emptied has, by instance ID, when each drain of the last [pace.TrialTime] ended. The instance may be gone.
+	// Emptied has, by instance ID, when each drain of the last [pace.TrialTime] ended, or was postponed. The instance may be gone.
 	Emptied map[string]time.Time `json:"emptied,omitempty"`
 }
 
@@ -31,8 +31,12 @@ func (r *Record) updateTrials(a *assessment) {
 		initMap(&record.Emptied)
 		r.Trials[group] = record
 
-		if node := a.node(id); node.IsEmpty() && r.Baseline.Instances[id] {
+		// Say each node has one pod that cannot be evicted. Every drain is postponed, but only after it has moved all the other pods.
+		switch node := a.node(id); {
+		case node.IsEmpty() && (r.Baseline.Instances[id] || len(node.PodsToEvict) > 0):
 			record.Emptied[id] = node.DrainedAt
+		case node.DrainPostponed && record.Emptied[id].IsZero():
+			record.Emptied[id] = a.in.At
 		}
 
 		// While a commit waits, the plan does not say which nodes are old.
@@ -47,7 +51,9 @@ func (r *Record) updateTrials(a *assessment) {
 	}
 
 	for _, record := range r.Trials {
-		maps.DeleteFunc(record.Emptied, func(_ string, at time.Time) bool { return a.in.At.Sub(at) > pace.TrialTime })
+		maps.DeleteFunc(record.Emptied, func(id string, at time.Time) bool {
+			return a.in.At.Sub(at) > pace.TrialTime && !a.node(id).DrainPostponed
+		})
 	}
 }
 
@@ -116,5 +122,5 @@ func (a *assessment) listSets(kinds map[topology.Ref]pace.Kind, cohorts map[pace
 
 // needsTrial reports whether the pods of a worker move to nodes that may harm them.
 func (a *assessment) needsTrial(id string) bool {
-	return a.node(id).Ready && a.record.Baseline.Instances[id] && !a.isReverted(a.groupOf(id))
+	return a.node(id).Ready && !a.isReverted(a.groupOf(id))
 }

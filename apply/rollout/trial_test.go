@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/groupstatus"
@@ -98,4 +99,64 @@ func TestTheGroupThatHasTheSurgeGoesFirst(t *testing.T) {
 
 	r.wantWait(groupA, "i-a1", condition.CanaryFirst)
 	r.wantWait(groupB, "i-b1", "")
+}
+
+func TestATrialCountsEveryNodeThatHasLostPods(t *testing.T) {
+	for name, c := range map[string]struct {
+		id     string
+		change func(node *kube.Node, now time.Time)
+		want   int
+	}{
+		"a drain that was postponed": {id: "i-a1", want: 1, change: func(node *kube.Node, _ time.Time) { node.DrainPostponed = true }},
+		"a node of an earlier commit": {id: "i-new", want: 1, change: func(node *kube.Node, now time.Time) {
+			node.Schedulable, node.Draining, node.DrainedAt, node.PodsToEvict = false, now, now, []string{"web"}
+		}},
+		"a successor that never had a pod": {id: "i-new", change: func(node *kube.Node, now time.Time) {
+			node.Schedulable, node.Draining, node.DrainedAt, node.PodsToEvict = false, now, now, []string{}
+		}},
+	} {
+		r := newRollout(t)
+		r.in.Rolling = map[topology.Ref]topology.RollingUpdate{groupA: {SlowStart: true}}
+		r.reconcile(1)
+		r.startRollout()
+		r.reconcile(3)
+		r.setFate(r.in.Dispositions["i-a1"], "i-new")
+
+		node := r.in.Kubernetes.Nodes.ByInstance[c.id]
+		c.change(&node, r.in.At)
+		r.in.Kubernetes.Nodes.ByInstance[c.id] = node
+		r.reconcile(1)
+
+		if got := r.Record.Trials[groupA].Emptied; len(got) != c.want {
+			t.Errorf("%s: the trial has cost %v, want %d nodes", name, got, c.want)
+		}
+		if !r.seen.needsTrial(c.id) {
+			t.Errorf("%s: its pods move without a trial", name)
+		}
+	}
+}
+
+func TestAPaceThatIsSetLaterHoldsTheNodesThatWereCordonedAhead(t *testing.T) {
+	r := newRollout(t)
+	r.in.Rolling = map[topology.Ref]topology.RollingUpdate{groupA: {MaxSurge: topology.Count{N: 1}}}
+	r.reconcile(1)
+	r.startRollout()
+	for i := range r.in.Instances {
+		r.in.Instances[i].Lifecycle, r.in.Instances[i].Healthy = "InService", true
+	}
+	r.reconcile(3)
+
+	old := []string{"i-a1", "i-a2"}
+	for _, id := range old {
+		node := r.in.Kubernetes.Nodes.ByInstance[id]
+		node.Schedulable, node.Draining = false, r.in.At
+		r.in.Kubernetes.Nodes.ByInstance[id] = node
+	}
+	r.reconcile(1)
+
+	remove := action.RemoveWorkers{Group: topology.AutoScalingGroup{Name: groupA.Name}, Reason: action.ForRollout, Instances: old}
+	got := r.SelectWorkers(r.in.WithMachines(r.Record.IsValidated), remove)
+	if len(got.Continue) != 2 || len(got.Held) != 1 || len(got.Return) != 0 {
+		t.Errorf("of %v, %v are held and %v return, want one held for maxSurge: 1", got.Continue, got.Held, got.Return)
+	}
 }

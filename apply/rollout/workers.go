@@ -111,13 +111,8 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 		return wait.IsSet()
 	})
 
-	// A node that has left its load balancers ahead of its drain may evict only when the cluster's pace says so.
-	if !isShared && group.Settings.SlowStart && remove.Reason == action.ForRollout {
-		isUnderWay := func(id string) bool { return s.seen.isEvicting(id) || !s.seen.node(id).Ready }
-		if ahead := slices.DeleteFunc(slices.Clone(batch.Continue), isUnderWay); len(ahead) > 1 {
-			batch.Held, batch.Return = ahead, append(batch.Return, ahead...)
-			batch.Wait = condition.First(batch.Wait, condition.Of(condition.DrainsInProgress))
-		}
+	if !isShared && remove.Reason == action.ForRollout {
+		s.holdAhead(&batch)
 	}
 
 	for other, part := range s.shares {
@@ -134,6 +129,35 @@ func (s *State) SelectWorkers(in input.Cluster, remove action.RemoveWorkers) Wor
 		}
 	}
 	return batch
+}
+
+// holdAhead keeps the nodes that have left their load balancers ahead of their drains from evicting all at once, in a group that no
+// longer shares the cluster's pace. Say thirty have left, and a commit sets maxSurge: 1 to slow the rollout down. Each of them would
+// count as a drain that has begun.
+func (s *State) holdAhead(batch *WorkerBatch) {
+	surge, unavailable := batch.Group.Settings.SurgeAndUnavailable(batch.Group.Desired)
+	free := max(1, surge+unavailable)
+
+	var ahead []string
+	for _, id := range batch.Continue {
+		switch node := s.seen.node(id); {
+		case !node.Ready, node.IsEmpty(), slices.Contains(batch.Return, id):
+		case s.seen.isEvicting(id):
+			free = max(0, free-1)
+		default:
+			ahead = append(ahead, id)
+		}
+	}
+
+	switch isSlowStart := batch.Group.Settings.SlowStart; {
+	case isSlowStart && len(ahead) > 1:
+		batch.Held, batch.Return = append(batch.Held, ahead...), append(batch.Return, ahead...)
+	case !isSlowStart && len(ahead) > free:
+		batch.Held = append(batch.Held, ahead[free:]...)
+	default:
+		return
+	}
+	batch.Wait = condition.First(batch.Wait, condition.Of(condition.DrainsInProgress))
 }
 
 // retireSurplus returns the next batch of a scale-down. If the drains in progress leave no room for the node on which their pod crashes,
