@@ -277,10 +277,10 @@ func (s *State) checkDrainStart(in input.Cluster, remove action.RemoveWorkers, i
 		return wait
 	}
 
-	switch remove.Reason {
-	case action.ForRollout:
+	if remove.Reason == action.ForRollout {
 		return s.MayReplace(ref, instance.ID, evicts)
-	case action.ForIdleSurge:
+	}
+	if remove.Reason == action.ForIdleSurge {
 		return condition.Condition{}
 	}
 

@@ -1,6 +1,8 @@
 package reconcile
 
 import (
+	"time"
+
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/actual/watch"
@@ -14,7 +16,6 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/rules/edits"
 	"github.com/quorate/quorate/sync/status"
-	"time"
 )
 
 // Result describes one reconcile. Status is its summary, which is built from the other fields.
