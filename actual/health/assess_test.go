@@ -136,6 +136,11 @@ func sized(minimum, desired int) change {
 	}
 }
 
+// surging sets how much of that capacity a rollout has added.
+func surging(count int) change {
+	return func(o *evidence) { o.Surges = map[topology.Ref]int{workers.Ref(): count} }
+}
+
 // applied sets the minimum size that was last applied to a group.
 func applied(group string, minimum int) change {
 	return func(o *evidence) {
@@ -302,6 +307,8 @@ func TestAssess(t *testing.T) {
 		"a static pool stays short":              {[]step{{}, {emptyPool(2)}, {emptyPool(2), after(16 * time.Minute)}}, "Degraded WorkerDown"},
 		"another pool is empty":                  {[]step{{emptyPool(0)}}, "Healthy"},
 		"that worker is never launched":          {[]step{{sized(2, 3)}, {sized(2, 3), after(15 * time.Minute)}}, "Degraded WorkersMissing"},
+		"some successors are never launched":     {[]step{{sized(2, 4), surging(2)}, {sized(2, 4), surging(2), after(time.Hour)}}, "Healthy"},
+		"nor is a worker that the group needs":   {[]step{{sized(2, 5), surging(2)}, {sized(2, 5), surging(2), after(time.Hour)}}, "Degraded WorkersMissing"},
 		"a rollout begins in a short group":      {[]step{{keepWorkers(1)}, {keepWorkers(1), rolling}}, "Degraded WorkersMissing"},
 		"the removal of a worker never ends":     {[]step{{deleting}, {deleting, after(15 * time.Minute)}}, "Degraded WorkerDown"},
 

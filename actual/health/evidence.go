@@ -19,8 +19,8 @@ type evidence struct {
 	Cluster
 	// Groups are the observed Auto Scaling groups.
 	Groups []topology.AutoScalingGroup
-	// Desired is the desired capacity of each group.
-	Desired map[topology.Ref]int
+	// Desired is the desired capacity of each group, and Surges how much of that a rollout has added.
+	Desired, Surges map[topology.Ref]int
 	// LaunchedVersions has the number of the launch template version that each group launches.
 	LaunchedVersions map[topology.Ref]string
 	// Workloads are the controllers of the system-critical pods.
@@ -106,12 +106,16 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 		Settings:           settings,
 		Groups:             topology.Of[topology.AutoScalingGroup](seen.Topology),
 		Desired:            seen.Facts.Desired,
+		Surges:             map[topology.Ref]int{},
 		LaunchedVersions:   seen.Facts.LaunchedVersions,
 		Workloads:          kubernetes.Workloads,
 		NoKubernetesAccess: !kubernetes.Nodes.HasAccess,
 		NoEtcdAccess:       true,
 		ZonesUnread:        seen.Groups == nil,
 		Routes:             seen.Facts.DefaultRoutes,
+	}
+	for ref := range seen.Facts.Desired {
+		collected.Surges[ref] = seen.CountSurge(ref)
 	}
 	collected.Intent = withRolloutMarks(collected.Intent, seen.State, collected.Rolling)
 	if seen.ControlPlane == nil {

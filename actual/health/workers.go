@@ -99,13 +99,23 @@ func (a *assessment) checkAppliedSizes() {
 	}
 }
 
+// countWanted returns how many instances a group should have. Say a rollout of 16 workers asks for 16 successors, and AWS has only two.
+// It goes on with those, and the cluster lacks nothing. A single successor is wanted, because no node goes without it.
+func (a *assessment) countWanted(group topology.AutoScalingGroup) int {
+	wanted := a.Desired[group.Ref()]
+	if surge := a.Surges[group.Ref()]; surge > 1 {
+		wanted -= surge
+	}
+	return max(group.Min, wanted)
+}
+
 // checkGroupSizes adds a finding for each group with fewer instances than it wants, except for control-plane and bastion groups.
 // A group has a limited time to launch the instances that a change or an autoscaler has asked for.
 func (a *assessment) checkGroupSizes() {
 	for _, group := range a.Groups {
 		ref := group.Ref()
 		count := len(a.owned[ref])
-		wanted := max(group.Min, a.Desired[ref])
+		wanted := a.countWanted(group)
 		if !isWorkerGroup(group) || count >= wanted {
 			continue
 		}
@@ -171,7 +181,7 @@ func (a *assessment) checkReadyCounts() {
 	for _, group := range a.Groups {
 		ref := group.Ref()
 		nodes := a.countNodes(ref)
-		wanted := max(group.Min, a.Desired[ref])
+		wanted := a.countWanted(group)
 		if !isWorkerGroup(group) || nodes.ready >= wanted {
 			continue
 		}
