@@ -112,6 +112,9 @@ func statusFingerprint(s status.Status) string {
 	if s.NeedsPerson() {
 		key.WriteString(s.Commit)
 		key.WriteString(s.SyncReason().Remedy()) // the remedy may contain a new ID to confirm
+		for _, c := range s.Conditions {
+			fmt.Fprint(&key, " ", c.MessageID) // nothing else will change for long, so the other waits would stay out of date
+		}
 	}
 
 	fmt.Fprint(&key, s.Outlook.Waits, s.Outlook.Exempt)
