@@ -60,6 +60,8 @@ type cluster struct {
 	settledAt, unsettledAt time.Time
 	// begunAt is when a group first got a new template of the present manifests. It is zero again once the change is stopped.
 	begunAt time.Time
+	// begunCommit is the index of the newest commit that has brought one of those templates.
+	begunCommit int
 	// hasSlot means that its present change has begun, and counts against atOnce even while it is stopped.
 	hasSlot bool
 }
@@ -497,6 +499,11 @@ func (c *cluster) recordSwitch(g *group, from awssim.Template) {
 		return o.template(recent.spec, g.name) == g.Launches && !recent.equals(o.head().spec)
 	})
 	if c.hasNewTemplate(g) && !isAmbiguous {
+		brought := len(o.commits) - 1
+		for brought > 0 && o.template(o.commits[brought-1].spec, g.name) == g.Launches {
+			brought--
+		}
+		c.begunCommit = max(c.begunCommit, brought)
 		c.begunAt = cmp.Or(c.begunAt, time.Now())
 		c.hasSlot = true
 	}

@@ -245,8 +245,13 @@ func waitsInCircle(c *cluster) string {
 	return "it waits for other clusters, and none has been at work since " + c.format(c.movedAt())
 }
 
+// interruptsBegunChange finds a wait in the middle of a change. Once that is done, the edit of a later commit may wait for its own turn.
 func interruptsBegunChange(c *cluster) string {
-	if !c.isRolling() || !c.showsWaitForOthers() || c.markedAt.After(c.begunAt) {
+	o := c.operator
+	isLeft := func(i *instance) bool {
+		return i.stays() && i.Template != o.wanted(i.group) && i.Template != o.template(o.commits[c.begunCommit].spec, i.group.name)
+	}
+	if !c.isRolling() || !c.showsWaitForOthers() || c.markedAt.After(c.begunAt) || !slices.ContainsFunc(c.instances, isLeft) {
 		return ""
 	}
 	return fmt.Sprintf("the change that began at %s waits for another cluster, although none has a fault", c.format(c.begunAt))
