@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/condition"
 	"github.com/quorate/quorate/internal/confirm"
@@ -135,13 +137,23 @@ func TestBlockedPlanUncordonsANodeWhoseDrainIsOverdue(t *testing.T) {
 					w.api.CreatePod(kubesim.NewJobPod("shop", "web", n.instanceOf(controlPlaneGroup(zone))))
 				}
 				w.budget = true
+				isOld := map[string]bool{}
+				for _, node := range w.api.Nodes() {
+					isOld[node.Name] = true
+				}
 				n.commitManifest(manifest, "larger")
 				n.until("the drain is overdue", time.Hour, n.hasCondition(condition.DrainOverdue))
 				n.commitFrozen(manifest)
+
+				// The successors that run no pod are cordoned while they are given back.
+				isBlocked := func(node corev1.Node) bool { return isOld[node.Name] && (isCordoned(node) || isTainted(node)) }
 				for range 3 {
 					n.reconcileForMinutes(1)
-					w.wantNoNodeOrGroupBlocked()
+					if count := w.countNodes(isBlocked); count > 0 {
+						t.Errorf("%d old nodes are cordoned or tainted: %s", count, n.last.Status.SyncReason())
+					}
 				}
+				w.wantNoNodeOrGroupBlocked()
 				n.frozen = false
 				n.until("the drain goes on", 10*time.Minute, func() bool { return w.countNodes(isCordoned) > 0 })
 			})
