@@ -51,7 +51,8 @@ func TestOnlyAServicesNewManifestsMoveItsCommit(t *testing.T) {
 		"a command does not":                                {source: Operator{}, digest: "new", want: "first"},
 	}
 	for name, tt := range tests {
-		run := reconcileRun{Request: Request{Commit: "second", Source: tt.source}, head: desired.Cluster{Digest: tt.digest}}
+		head := desired.Cluster{Digest: tt.digest}
+		run := reconcileRun{Request: Request{Commit: "second", Source: tt.source, Cluster: head}, head: head}
 		last := desired.Revision{Commit: "first", Digest: "old", Root: "root"}
 		branch, err := run.findLineage(t.Context(), last)
 		if err != nil {
